@@ -217,12 +217,13 @@ func (b *builder) replica() actor.Producer {
 		Logger:     b.logger(replica.Name),
 		Snapshot: func(ctx context.Context, args *wire.ReplicaSnapshotRequest) (*wire.ReplicaSnapshot, error) {
 			page := new(wire.ReplicaSnapshot)
-			return page, dispatch.Read(ctx, b.replicaAccess(), endpoint.ReplicaSnapshot, args, page)
+			return page, dispatch.Read(ctx, b.replicaAccess(args.Partial, args.Token), endpoint.ReplicaSnapshot, args, page)
 		},
 		Changes: func(ctx context.Context, args *wire.ReplicaChangesRequest) (*wire.ReplicaChanges, error) {
 			changes := new(wire.ReplicaChanges)
-			return changes, dispatch.Read(ctx, b.replicaAccess(), endpoint.ReplicaChanges, args, changes)
+			return changes, dispatch.Read(ctx, b.replicaAccess(args.Partial, args.Token), endpoint.ReplicaChanges, args, changes)
 		},
+		Holder:  b.replicaHolder,
 		Copy:    catalog.NewReplica(b.fsm),
 		Contact: &b.replicaContact,
 		Hold:    b.cfg.Queries.Hold,

@@ -66,7 +66,7 @@ func (b *builder) dns() actor.Producer {
 		Datacenter: b.cfg.Node.Datacenter,
 		NodeName:   b.cfg.Node.Name,
 		Locality:   b.cfg.Node.Locality,
-		View:       dns.SettledView(b.fsm.View, &b.raft),
+		View:       dns.SettledView(b.dnsView, &b.raft),
 		Age:        b.stateAge(),
 		Omitted:    &b.omitted,
 		Client:     !b.cfg.Server,

@@ -17,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/leader"
 	"github.com/actor-consul/consul/actors/server/replication"
@@ -244,21 +245,48 @@ func (b *builder) callerFor(uses ...messages.TokenUse) acl.Caller {
 }
 
 // dnsAccess returns the access of DNS clients, who have no tokens.
-func (b *builder) dnsAccess() dispatch.Access {
-	return b.invoker.As(b.callerFor(messages.TokenForDNS, messages.TokenForRequests))
+func (b *builder) dnsAccess() dispatch.Access { return b.invoker.As(acl.Token(b.dnsToken())) }
+
+func (b *builder) dnsToken() string {
+	return b.tokens.Load().Secret(messages.TokenForDNS, messages.TokenForRequests)
 }
 
-// replicaAccess returns the access with which a client agent copies the catalog. Its DNS clients may often read
+func (b *builder) dnsView() *state.View { return b.fsm.ViewFor(b.dnsToken) }
+
+// replicaHolder reserves the replica for the DNS token, unless the agent has a token for a complete one.
+func (b *builder) replicaHolder() replica.Holder {
+	secret, isToken := b.replicaCaller().Secret()
+	if !isToken {
+		secret = b.resolver.AgentSecret() // the servers check this token
+	}
+	if scope, ok := acl.CatalogScope(b.invoker.As(acl.Token(secret)).Rights()); ok && scope == 0 {
+		return replica.Holder{}
+	}
+	if _, ok := acl.CatalogScope(b.dnsAccess().Rights()); !ok { // it reads nothing, or has not been resolved yet
+		return replica.Holder{}
+	}
+	return replica.Holder{Reserved: true, Token: b.dnsToken()}
+}
+
+// replicaAccess returns the access for a request of the replica actor.
+func (b *builder) replicaAccess(reserved bool, token string) dispatch.Access {
+	if reserved {
+		return b.invoker.As(acl.Token(token))
+	}
+	return b.invoker.As(b.replicaCaller())
+}
+
+// replicaCaller returns the caller that copies the whole catalog for a client agent. Its DNS clients may often read
 // everything, while the token of the agent is for its own node alone. An agent that allows by default, or
 // is without access control, shows the copy to all clients. It therefore copies what a client without a token may read.
-func (b *builder) replicaAccess() dispatch.Access {
+func (b *builder) replicaCaller() acl.Caller {
 	if a := b.cfg.ACL; !a.Enabled || a.DefaultAllow() {
-		return b.invoker.As(b.callerFor(messages.TokenForRequests))
+		return b.callerFor(messages.TokenForRequests)
 	}
-	if dns := b.dnsAccess(); b.tokens.Load().Has(messages.TokenForDNS) && endpoint.MayCopyCatalog(dns.Rights()) {
-		return dns
+	if b.tokens.Load().Has(messages.TokenForDNS) && endpoint.MayCopyCatalog(b.dnsAccess().Rights()) {
+		return acl.Token(b.dnsToken())
 	}
-	return b.access(replica.Name)
+	return acl.Agent(replica.Name)
 }
 
 // dnsRights returns what DNS clients may read, until the agent gets another token for them.

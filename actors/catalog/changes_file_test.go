@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
-	"reflect"
+	"slices"
 	"testing"
 
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -52,9 +53,12 @@ func TestChangesSurviveAStart(t *testing.T) {
 			for _, f := range []*testFSM{before, restarted} {
 				f.apply(wire.RegisterRequestType, &wire.RegisterRequest{Node: "later", Address: "10.0.0.9"})
 			}
+			same := func(a, b state.Change) bool {
+				return a.Index == b.Index && a.Digest == b.Digest && slices.Equal(a.Entry, b.Entry)
+			}
 			_, want, _ := before.View().ChangesSince(nil, 0, MaxEntry)
 			_, got, ok := after.View().ChangesSince(nil, 0, MaxEntry)
-			if len(want) == 0 || ok != tt.goesOn || ok && !reflect.DeepEqual(got, want) {
+			if len(want) == 0 || ok != tt.goesOn || ok && !slices.EqualFunc(got, want, same) {
 				t.Errorf("%d of %d changes; the replica can go on: %v", len(got), len(want), ok)
 			}
 		})

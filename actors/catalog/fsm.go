@@ -32,7 +32,8 @@ type FSM struct {
 	restoring atomic.Bool
 	waitEnded atomic.Pointer[time.Time] // see WaitEnded
 
-	loggedACLs atomic.Pointer[state.Store] // see ACLView
+	loggedACLs atomic.Pointer[state.Store]  // see ACLView
+	reserved   atomic.Pointer[reservedCopy] // see ViewFor
 
 	// The fields below belong to raft's goroutine.
 	skipped      map[wire.MessageType]bool // unknown types that were reported already

@@ -17,6 +17,21 @@ type Replica struct {
 	fsm    *FSM
 	store  *state.Store // receives the changes
 	loaded []loadedPage
+	holder *string // the token for which store is reserved; nil: it serves all tokens
+}
+
+// reservedCopy is a copy that may lack rows, and therefore serves only the token that has loaded it.
+type reservedCopy struct {
+	store  *state.Store
+	holder string
+}
+
+// ViewFor is View for a reader with one token. On a client agent, it also returns a copy that is reserved for that token.
+func (f *FSM) ViewFor(token func() string) *state.View {
+	if c := f.reserved.Load(); c != nil && c.holder == token() {
+		return c.store.View()
+	}
+	return f.View()
 }
 
 // loadedPage says which change is the last that a part of the copy has.
@@ -35,28 +50,46 @@ func (r *Replica) Load(index uint64, pages []*wire.ReplicaSnapshot) error {
 	if err != nil {
 		return err
 	}
-	r.store, r.loaded = store, nil
+	r.store, r.loaded, r.holder = store, nil, nil
 	for _, p := range pages {
 		r.loaded = append(r.loaded, loadedPage{p.Next, p.Index})
 	}
 	return nil
 }
 
+// Reserve restricts the loaded copy to FSM.ViewFor with a token. All other readers then query the servers.
+func (r *Replica) Reserve(token string) { r.holder = &token }
+
 // Publish makes readers use the copy. It invalidates every response that was cached from the previous one.
 func (r *Replica) Publish() {
-	if previous := r.fsm.store.Swap(r.store); previous != r.store {
+	shared, reserved := r.store, (*reservedCopy)(nil)
+	if r.holder != nil {
+		if c := r.fsm.reserved.Load(); c != nil && c.store == r.store {
+			return
+		}
+		shared, reserved = state.NewStore(), &reservedCopy{r.store, *r.holder}
+	}
+	if previous := r.fsm.reserved.Swap(reserved); previous != nil {
+		previous.store.Abandon()
+	}
+	if previous := r.fsm.store.Swap(shared); previous != shared {
 		previous.Abandon()
 	}
 }
 
 // Drop leaves the agent without a copy, so that readers query the servers.
 func (r *Replica) Drop() {
-	r.store, r.loaded = state.NewStore(), nil
+	r.store, r.loaded, r.holder = state.NewStore(), nil, nil
 	r.Publish()
 }
 
 // Index returns the index of the published copy; 0: there is none.
-func (r *Replica) Index() uint64 { return r.fsm.View().LastIndex() }
+func (r *Replica) Index() uint64 {
+	if c := r.fsm.reserved.Load(); c != nil {
+		return c.store.View().LastIndex()
+	}
+	return r.fsm.View().LastIndex()
+}
 
 // Digest returns the digest of the copy.
 func (r *Replica) Digest() uint64 { return r.store.View().Digest() }

@@ -56,7 +56,7 @@ func (f *follower) load(meanwhile func()) {
 	var pages []*wire.ReplicaSnapshot
 	for next := ""; len(pages) == 0 || next != ""; meanwhile() {
 		p := new(wire.ReplicaSnapshot)
-		p.Index, p.Records, p.Next = f.server.View().Registrations(next, 1)
+		p.Index, p.Records, p.Next = f.server.View().Registrations(next, 1, nil)
 		pages, next = append(pages, p), p.Next
 	}
 	if err := f.copy.Load(pages[0].Index, pages); err != nil {

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -29,7 +29,10 @@ const (
 // thus go before the replicas that have already caught up.
 func paceReplicas(cfg Config, turns turns) func(context.Context, *clientInfo, wire.Request) {
 	return func(ctx context.Context, client *clientInfo, args wire.Request) {
-		if !isBlocking(args) || !endpoint.MayCopyCatalog(callerOf(cfg, args).Rights()) {
+		if !isBlocking(args) {
+			return
+		}
+		if _, ok := acl.CatalogScope(callerOf(cfg, args).Rights()); !ok {
 			return
 		}
 		opts := args.(wire.Read).Options()

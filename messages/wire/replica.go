@@ -14,6 +14,7 @@ var ErrNoReplicas = errors.New("all servers run Consul, whose catalog cannot be 
 type ReplicaSnapshotRequest struct {
 	Datacenter string
 	After      string // name of a node; empty: begin with the first
+	Partial    bool   // the client accepts a replica of only the rows that its token may read
 	QueryOptions
 }
 
@@ -24,6 +25,7 @@ func (r *ReplicaSnapshotRequest) RequestDatacenter() string { return r.Datacente
 type ReplicaSnapshot struct {
 	Records []*RegisterRequest // with their raft indexes
 	Next    string             // the After of the next request; empty on the last page
+	Scope   uint64             // identifies the ACL rules that have selected the records; 0: none were omitted
 	QueryMeta
 }
 
@@ -31,6 +33,8 @@ type ReplicaSnapshot struct {
 type ReplicaChangesRequest struct {
 	Datacenter string
 	Digest     uint64 // of the replica at MinQueryIndex; 0: the server does not compare it
+	Partial    bool   // as in ReplicaSnapshotRequest
+	Scope      uint64 // of the replica's pages
 	QueryOptions
 }
 
@@ -50,7 +54,10 @@ type ReplicaChanges struct {
 	// Latest is set with TooOld: the index of the server's latest change.
 	Latest uint64
 	// Digest is the digest of the catalog after the entries or, with TooOld, at Latest. 0: not known.
+	// With a Scope, it only identifies the servers' history, and the client cannot compute it.
 	Digest uint64
+	// Scope is as in ReplicaSnapshot. If it differs from the request's, TooOld is set.
+	Scope uint64
 
 	More bool // there are newer changes already
 	// UpTo is an index up to which there are no other changes than these; 0: not known. A replica that asks for what is newer

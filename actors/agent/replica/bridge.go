@@ -27,6 +27,8 @@ const (
 	maxWait = 15 * time.Second
 	// maxSilence is for how long that server may not have heard from the leader.
 	maxSilence = 3 * time.Second
+	// warnAfterDenials lets the backoff outlast the second for which the agent may still use a token's previous rules.
+	warnAfterDenials = 5
 )
 
 // reader requests the catalog and its changes, and passes them to the actor. Only its own goroutine uses it.
@@ -38,6 +40,8 @@ type reader struct {
 	index  uint64 // up to which the copy has all changes
 	digest uint64 // of the copy, as a server has confirmed it; 0: unconfirmed
 	floor  uint64 // only the leader may supply a page with a lower index
+	holder Holder // of the copy
+	scope  uint64 // of the copy's pages
 
 	loaded   bool // the actor has a copy to which changes can be applied
 	hurry    bool // the next request does not wait for a change
@@ -54,6 +58,10 @@ func (r *reader) run(ctx context.Context, delay time.Duration) {
 		}
 		err := step(ctx)
 		r.report(ctx, err)
+		// An outage can change what the tokens seem to allow, so only a server's response is a reason to switch.
+		if (err == nil && r.holder.Reserved || err != nil && wire.IsDenied(err)) && r.Holder() != r.holder {
+			r.loaded, failures = false, 0
+		}
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -88,9 +96,12 @@ func hearsLeader(meta *wire.QueryMeta) bool {
 // a copy, a server that lags or is cut off must not take it back in time: the leader then supplies the pages.
 func (r *reader) load(ctx context.Context) error {
 	r.fallBehind(time.Now())
-	all := &update{from: r}
+	r.holder = r.Holder()
+	all := &update{from: r, holder: r.holder}
 	for after, stale := "", true; ; {
-		page, err := r.Snapshot(ctx, &wire.ReplicaSnapshotRequest{After: after, QueryOptions: wire.QueryOptions{AllowStale: stale}})
+		page, err := r.Snapshot(ctx, &wire.ReplicaSnapshotRequest{
+			After: after, Partial: r.holder.Reserved, QueryOptions: wire.QueryOptions{AllowStale: stale, Token: r.holder.Token},
+		})
 		if err != nil {
 			return err
 		}
@@ -98,6 +109,10 @@ func (r *reader) load(ctx context.Context) error {
 			stale = false
 			continue
 		}
+		if after != "" && page.Scope != r.scope {
+			return nil // the token's rules have changed, so the next step starts again
+		}
+		r.scope = page.Scope
 		if all.pages = append(all.pages, page); len(all.pages) == 1 || page.Index < all.index {
 			all.index = page.Index
 		}
@@ -119,6 +134,10 @@ func (r *reader) follow(ctx context.Context) error {
 	changes, err := r.requestChanges(ctx)
 	if err != nil {
 		return err
+	}
+	if changes.Scope != r.scope {
+		r.log.Info("the DNS token's rules have changed; reloading the catalog")
+		return r.drop(ctx)
 	}
 	if changes.TooOld || len(changes.Indexes) != len(changes.Entries) {
 		r.Local.Tell(&messages.StateRestored{})
@@ -157,11 +176,11 @@ var errCutOff = errors.New("the server has no contact with a leader")
 // over from before a recovery, or have a shorter history of changes.
 func (r *reader) requestChanges(ctx context.Context) (*wire.ReplicaChanges, error) {
 	request := func(stale bool) (*wire.ReplicaChanges, error) {
-		opts := wire.QueryOptions{AllowStale: stale, MinQueryIndex: r.index, MaxQueryTime: maxWait}
+		opts := wire.QueryOptions{AllowStale: stale, MinQueryIndex: r.index, MaxQueryTime: maxWait, Token: r.holder.Token}
 		if r.hurry {
 			opts.MaxQueryTime = 1 // 0 would be the default time
 		}
-		return r.Changes(ctx, &wire.ReplicaChangesRequest{Digest: r.digest, QueryOptions: opts})
+		return r.Changes(ctx, &wire.ReplicaChangesRequest{Digest: r.digest, Partial: r.holder.Reserved, Scope: r.scope, QueryOptions: opts})
 	}
 	first, err := request(true)
 	if err != nil || !first.TooOld {
@@ -202,7 +221,10 @@ func (r *reader) failed(ctx context.Context, err error, inARow int) time.Duratio
 		_ = r.drop(ctx) // the next failure tries again
 	}
 	switch {
-	case refused && inARow == 2: // the first one may have had a token that was replaced while it waited for changes
+	case refused && inARow == warnAfterDenials && r.holder.Reserved:
+		r.log.Warn("forwarding every DNS query to the servers: a server runs an earlier release, which replicates the catalog "+
+			"only to a token that can read all nodes and services; upgrade the servers", zap.Error(err))
+	case refused && inARow == warnAfterDenials:
 		r.log.Warn("forwarding every DNS query to the servers: none of this agent's tokens can read all nodes and services: "+
 			"set acl.enabled and acl.default_policy as on the servers, and acl.tokens.dns to a token from `consul acl token create -templated-policy=builtin/dns`", zap.Error(err))
 	case !refused && inARow == 1:

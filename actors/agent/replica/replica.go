@@ -19,7 +19,8 @@
 // drops its copy, which nothing would keep up to date, and dns and dispatch ask the servers.
 // The actor loads the catalog again when there is a server that has the methods.
 //
-// The actor also drops its copy when the agent's token may no longer read all nodes and services.
+// If none of the agent's tokens may read all nodes and services, the servers send only the rows that the DNS token may read. That
+// copy is reserved for DNS, and its content has no digest to compare. The actor drops a copy when its token's rules change the selection.
 //
 // Contact says how old the copy is while the actor gets no changes, loads the catalog again, or gets
 // changes from a server that has lost the leader.
@@ -71,6 +72,7 @@ const (
 // Copy is the copy of the catalog. See catalog.Replica, which implements it.
 type Copy interface {
 	Load(index uint64, pages []*wire.ReplicaSnapshot) error
+	Reserve(token string)
 	Apply(index uint64, change []byte) error
 	Replay(index uint64, request []byte) error
 	Publish()
@@ -80,6 +82,12 @@ type Copy interface {
 	Nodes() int
 }
 
+// Holder says whether a copy is reserved, and for which token. The requests for a reserved copy have Partial and Token set.
+type Holder struct {
+	Reserved bool
+	Token    string
+}
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger *zap.Logger // required
@@ -87,6 +95,9 @@ type Config struct {
 	// Snapshot and Changes call a server. They run on goroutines and may block.
 	Snapshot func(context.Context, *wire.ReplicaSnapshotRequest) (*wire.ReplicaSnapshot, error) // required
 	Changes  func(context.Context, *wire.ReplicaChangesRequest) (*wire.ReplicaChanges, error)   // required
+
+	// Holder returns the token for a reserved copy, or the zero value for a complete one. It may block. Optional.
+	Holder func() Holder
 
 	Copy Copy // required
 
@@ -105,6 +116,9 @@ type Config struct {
 // New returns the producer of a replica actor.
 func New(cfg Config) actor.Producer {
 	cfg.CheckInterval = cmp.Or(cfg.CheckInterval, checkInterval)
+	if cfg.Holder == nil {
+		cfg.Holder = func() Holder { return Holder{} }
+	}
 	return func() actor.Actor { return &replicaActor{cfg: cfg, log: cfg.Logger.Named("agent.replica")} }
 }
 
@@ -135,6 +149,7 @@ type update struct {
 
 	index   uint64                  // of the oldest page, or up to which the changes are complete
 	pages   []*wire.ReplicaSnapshot // the whole catalog; none: the copy is dropped
+	holder  Holder                  // of the pages
 	changes *wire.ReplicaChanges    // nil: there are pages
 }
 
@@ -223,6 +238,9 @@ func (a *replicaActor) load(msg *update) error {
 	if err := a.cfg.Copy.Load(msg.index, msg.pages); err != nil {
 		return err
 	}
+	if msg.holder.Reserved {
+		a.cfg.Copy.Reserve(msg.holder.Token)
+	}
 	a.index, a.newestPage, a.digest, a.unverified = msg.index, 0, a.cfg.Copy.Digest(), false
 	for _, page := range msg.pages {
 		a.newestPage = max(a.newestPage, page.Index)
@@ -249,7 +267,7 @@ func (a *replicaActor) apply(msg *update) (updated, error) {
 	switch {
 	case msg.index < a.newestPage:
 		return updated{}, nil
-	case want != 0 && want != a.digest:
+	case want != 0 && want != a.digest && msg.changes.Scope == 0:
 		return updated{}, errDigest
 	}
 	a.unverified = want == 0

@@ -111,7 +111,7 @@ func (s *server) snapshot(_ context.Context, args *wire.ReplicaSnapshotRequest) 
 		view = s.slower
 	}
 	page := &wire.ReplicaSnapshot{QueryMeta: meta}
-	page.Index, page.Records, page.Next = view.Registrations(args.After, 3) // small pages
+	page.Index, page.Records, page.Next = view.Registrations(args.After, 3, nil) // small pages
 	return page, nil
 }
 

@@ -34,7 +34,7 @@ func (b *Batch) Update(idx uint64, now time.Time, fn func(tx *Tx) error) error {
 	tx.refreshInstances()
 	b.last = idx
 	if edits := b.txn.Edits(); len(edits) > 0 && !b.store.replica {
-		b.changes = b.changes.add(Change{Index: idx, Entry: encodeEdits(edits), Digest: digestOf(b.txn)})
+		b.changes = b.changes.add(Change{Index: idx, Entry: encodeEdits(edits), Digest: digestOf(b.txn), subjects: tx.subjectsOf(edits)})
 	}
 	return nil
 }

@@ -22,6 +22,8 @@ type Change struct {
 	Index  uint64
 	Entry  []byte // see encodeEdits
 	Digest uint64 // of the catalog after the change
+
+	subjects []subject // nil if the change was read from a file
 }
 
 // changes is the history of the newest changes. It is immutable: add returns a new value,
@@ -141,11 +143,14 @@ func (v *View) ChangesSince(ws memdb.WatchSet, index uint64, limit int) (uint64,
 // Registrations returns a page of the catalog for a replica: the nodes after the given
 // name, sorted by name, each with its services and checks. A page ends after the node
 // that reaches limit records. next is the argument for the next page, or empty after the
-// last one. index is that of the newest change that the page includes.
-func (v *View) Registrations(after string, limit int) (index uint64, records []*wire.RegisterRequest, next string) {
+// last one. index is that of the newest change that the page includes. A nil filter selects all records.
+func (v *View) Registrations(after string, limit int, filter RowFilter) (index uint64, records []*wire.RegisterRequest, next string) {
 	node := ""
 	v.nodeRecords(after, func(_ wire.MessageType, record any) bool {
 		r := record.(*wire.RegisterRequest)
+		if filter != nil && !filter(r.Node, v.serviceOfRecord(r)) {
+			return true
+		}
 		if name := identity.Fold(r.Node); name != node {
 			if len(records) >= limit {
 				next = node

@@ -35,6 +35,10 @@ func TestReplicaEqualsServer(t *testing.T) {
 
 func followWrites(c *cluster, generators []*generator) {
 	follower := copyOf(c)
+	partials := []*partialReplica{
+		{filter: func(_, service string) bool { return service != "web" }},
+		{filter: func(node, service string) bool { return len(node)%2 == 0 && (service == "" || service == "web") }},
+	}
 	for _, g := range generators {
 		request := g.request(c)
 		fields := fieldsOf(reflect.ValueOf(request), nil, nil)[1:]
@@ -43,6 +47,9 @@ func followWrites(c *cluster, generators []*generator) {
 		c.prepare(&endpoint.TxnApply, conditionalTxn(c))
 		follower.follow(c)
 		wantSameCatalog(c, "the replica", follower.fsm.View())
+		for _, p := range partials {
+			p.follow(c)
+		}
 	}
 	wantSameCatalog(c, "a new copy", copyOf(c).fsm.View())
 	var snapshot bytes.Buffer
@@ -86,9 +93,11 @@ type replica struct {
 }
 
 // copyOf loads the catalog through the encoding of port 8300.
-func copyOf(c *cluster) *replica {
+func copyOf(c *cluster) *replica { return filteredCopyOf(c, nil) }
+
+func filteredCopyOf(c *cluster, filter state.RowFilter) *replica {
 	var sent, page wire.ReplicaSnapshot
-	sent.Index, sent.Records, sent.Next = c.fsm.View().Registrations("", 1<<20)
+	sent.Index, sent.Records, sent.Next = c.fsm.View().Registrations("", 1<<20, filter)
 	data, err := wire.Encode(0, &sent)
 	if err == nil {
 		err = wire.Decode(data[1:], len(data), &page)
@@ -115,6 +124,35 @@ func (r *replica) follow(c *cluster) {
 		}
 	}
 	r.index = last
+}
+
+// partialReplica follows the changes that a filter selects. It must always equal a new copy with that filter.
+type partialReplica struct {
+	*replica
+	filter state.RowFilter
+}
+
+func (p *partialReplica) follow(c *cluster) {
+	fresh := filteredCopyOf(c, p.filter)
+	if p.replica == nil {
+		p.replica = fresh
+	}
+	last, changes, _ := c.fsm.View().ChangesSince(nil, p.index, state.MaxEntry)
+	for _, change := range changes {
+		entry, ok := change.Filtered(p.filter)
+		if !ok {
+			p.replica = fresh
+			return
+		}
+		if entry != nil {
+			if err := p.copy.Apply(change.Index, entry); err != nil {
+				c.t.Fatalf("a partial replica rejects change %d: %v\nafter %q", change.Index, err, c.recent)
+			}
+		}
+	}
+	if p.index = last; p.copy.Digest() != fresh.copy.Digest() {
+		c.t.Fatalf("a partial replica differs from a new copy after %q", c.recent)
+	}
 }
 
 func wantSameCatalog(c *cluster, name string, view *state.View) {

@@ -273,6 +273,7 @@ func (c *lightCopy) Replay(index uint64, request []byte) error { return c.Apply(
 func (*lightCopy) Publish()                                    {}
 func (*lightCopy) Drop()                                       {}
 func (*lightCopy) Index() uint64                               { return 0 }
+func (*lightCopy) Reserve(string)                              {}
 func (*lightCopy) Nodes() int                                  { return 0 }
 
 // stop ends the agent. It closes its connections first, so that its calls do not end one by one at the server.
