@@ -194,10 +194,11 @@ func TestRejectedJoinIsReportedOnBothSides(t *testing.T) {
 			cfg.Datacenter, cfg.Tags["dc"], cfg.Tags["role"] = tt.datacenter, tt.datacenter, "node"
 			client, ofClient := startReporting(t, cfg, tt.key)
 			both := func() string { return ofServer() + ", " + ofClient() }
-			eventually(t, func() bool {
-				_, err := do(t, client, &messages.JoinPool{Addresses: []string{server.address()}})
-				return err != nil && both() == tt.want+" 127.0.0.1, "+tt.want
-			}, both)
+			// Only one attempt: the server could reject a later one after the repaired client has joined.
+			if _, err := do(t, client, &messages.JoinPool{Addresses: []string{server.address()}}); err == nil {
+				t.Fatal("the client has joined")
+			}
+			eventually(t, func() bool { return both() == tt.want+" 127.0.0.1, "+tt.want }, both)
 			repaired, _ := startReporting(t, config("client"), tt.serverKey)
 			repaired.join(t, server)
 			eventually(t, func() bool { return ofServer() == "" }, ofServer)

@@ -114,6 +114,7 @@ func TestFailure(t *testing.T) {
 func TestTagsReachThePool(t *testing.T) {
 	a, b := start(t, config("a")), start(t, config("b"))
 	b.join(t, a)
+	a.awaitChange(t, messages.Joined, "b")                                                    // otherwise a may first hear of b with its new tags
 	b.actor.Tell(&messages.SetTags{Set: map[string]string{"long": strings.Repeat("x", 600)}}) // too long, so it has no effect
 	b.actor.Tell(&messages.SetTags{Set: map[string]string{"bootstrap": "1", "vsn": "2"}})
 	b.actor.Tell(&messages.SetTags{Delete: []string{"vsn"}})

@@ -20,6 +20,7 @@ import (
 func TestRefusedNewcomers(t *testing.T) {
 	a, b := start(t, config("a")), start(t, config("b"))
 	b.join(t, a)
+	a.awaitChange(t, messages.Joined, "b") // a responds before it merges b
 	sameName := config("b")
 	sameName.NodeID, sameName.Tags["id"] = "id-x", "id-x"
 	sameID := config("x")
@@ -62,6 +63,7 @@ func TestStartJoin(t *testing.T) {
 	if b.status("a") != messages.MemberAlive {
 		t.Error("b was ready before it had joined a")
 	}
+	a.awaitChange(t, messages.Joined, "b") // a responds before it merges b
 
 	cfg = config("b") // with another ID
 	cfg.NodeID, cfg.Tags["id"] = "id-x", "id-x"
