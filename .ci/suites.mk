@@ -200,10 +200,20 @@ fuzz: ## Every decoder with hostile input, for TIME (1m) each, on one core
 		echo "$$at"; $(AT_LEAST_GO_127) $(GOTEST) -run '^$$' -fuzz "^$${at#*:}$$" -fuzztime $(TIME) -fuzzminimizetime 100x -parallel 1 "$${at%:*}" || failed="$$failed $$at"; \
 	done; test -z "$$failed" || { echo "found something:$$failed"; exit 1; }
 
-# ARGS=-count=10 is a shorter form. Some of the selected tests are long, and -v would report them as skipped.
+# Lower counts or PACKAGES=./actors/gossip give a shorter form. A count of 0 omits that kind of test.
+VIRTUAL_COUNT ?= 300
+REAL_COUNT    ?= 10
+
+# repeat runs the tests that `.ci/virtual $(2)` selects $(1) times.
+repeat = { test $(1) = 0 || { tests=$$(.ci/virtual $(2)) && echo "$$tests" | xargs -r -L 1 -P 4 $(QUICKTEST) -count=$(1) -timeout 110m $(ARGS); }; }
+
+# Some of the selected tests are long, and -v would report them as skipped. Tests in real time mostly wait, so a loop on each core
+# competes with them until the recipe's shell exits.
 flaky: SUMMARIZE =
-flaky: ## The quick tests in virtual time, 300 times each
-	@tests=$$(.ci/virtual) && echo "$$tests" | xargs -L 1 -P 4 $(QUICKTEST) -count=300 -timeout 110m $(ARGS)
+flaky: ## The quick tests, 300 times each in virtual time, and the others 10 times with all cores busy
+	@$(call repeat,$(VIRTUAL_COUNT),$(or $(PACKAGES),./...)); virtual=$$?; \
+	for core in $$(seq $$(getconf _NPROCESSORS_ONLN)); do while kill -0 $$$$ 2>/dev/null; do :; done & done; \
+	$(call repeat,$(REAL_COUNT),--not $(or $(PACKAGES),$(OTHERS))) && exit $$virtual
 
 BENCH := $(GOTEST) -tags $(TAGS),bench -count=1 -v ./cmd/consul/e2e/bench
 
