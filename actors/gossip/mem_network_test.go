@@ -22,6 +22,7 @@ type memNetwork struct {
 	maxDelay   time.Duration // packets take a random time up to this
 	loss       float64       // share of packets that get lost
 	cut        atomic.Pointer[cut]
+	lossy      atomic.Pointer[lossyLinks]
 }
 
 // cut reports whether the network drops all traffic between two ports, without an error for the sender.
@@ -103,7 +104,7 @@ func (t *memTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	b = bytes.Clone(b)
 	to := t.peer(addr)
 	switch {
-	case to == nil || to.deaf.Load() || t.net.drops(t, to) || rand.Float64() < t.net.loss:
+	case to == nil || to.deaf.Load() || t.net.drops(t, to) || t.net.lossy.Load().loses(t, to) || rand.Float64() < t.net.loss:
 	case t.net.maxDelay > 0:
 		time.AfterFunc(rand.N(t.net.maxDelay), func() { to.receive(b, t.addr()) })
 	default:
@@ -131,6 +132,9 @@ func (t *memTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn
 			return nil, syscall.ECONNREFUSED
 		}
 		streams = to.streams
+	}
+	if links := t.net.lossy.Load(); streams != nil && links.between(t, to) {
+		return links.dial(t, to, timeout)
 	}
 	near, far := net.Pipe()
 	select {
