@@ -63,8 +63,8 @@ procedures: $(FROM_BINARY) ## The manual's procedures as printed, under the hist
 sequences: ## 300 orders of stops, kills, leaves and starts in virtual time
 	$(GOTEST) -run '^TestSequences$$' -count=1 -v -timeout 30m ./supervisor -args -sequences 300
 
-lifeguard: ## Gossip members that pause repeatedly, are cut off, or die together; no healthy member may be marked as failed
-	$(GOTEST) -run '^Test(Lifeguard|ManyFailures|ShortPartitions)$$' -count=1 -v -timeout 30m ./actors/gossip -args -lifeguard
+lifeguard: ## Gossip members that pause repeatedly, are cut off, lose packets, or die together; counts the healthy members marked as failed
+	$(GOTEST) -run '^Test(Lifeguard|ManyFailures|ShortPartitions|PacketLoss)$$' -count=1 -v -timeout 30m ./actors/gossip -args -lifeguard
 
 # SEED repeats a run; 0 picks a seed.
 SEED ?= 0

@@ -88,6 +88,7 @@ type experiment struct {
 	cycles, deaths  int
 	phantoms        int // further members that only exchange pings
 	retransmit      int // retransmit_mult; 0 is the default
+	noSweeps        bool
 }
 
 func (e experiment) mult() int {
@@ -197,7 +198,7 @@ func (e experiment) pool(t *testing.T) *pool {
 			m.network = newPausableNetwork(n.transports[cfg.NodeName])
 			return m.network, nil
 		}
-		m.agent = p.spawn(t, cfg)
+		m.agent = p.spawn(t, cfg, e.noSweeps)
 		if i > 0 {
 			m.agent.join(t, p.all[0].agent)
 		}
@@ -211,7 +212,7 @@ func (e experiment) pool(t *testing.T) *pool {
 	return p
 }
 
-func (p *pool) spawn(t *testing.T, cfg Config) *agent {
+func (p *pool) spawn(t *testing.T, cfg Config, noSweeps bool) *agent {
 	sys := actortest.System(t)
 	a := &agent{sys: sys, view: &messages.Published[messages.PoolView]{}, log: &logBuffer{}}
 	events := actortest.NewProbeFunc(t, sys, "events", func(ctx actor.Context) bool {
@@ -226,7 +227,12 @@ func (p *pool) spawn(t *testing.T, cfg Config) *agent {
 	})
 	cfg.LogOutput = suspicionLog{p, cfg.NodeName}
 	cfg.View, cfg.Subscribers = a.view, []ask.Address{events.Address(sys)}
-	a.actor, a.parent = actortest.Parent(t, sys, New(cfg), "gossip")
+	produce := New(cfg)
+	a.actor, a.parent = actortest.Parent(t, sys, func() actor.Actor {
+		g := produce().(*gossipActor)
+		g.sweeps.running = noSweeps // no sweep is due while one runs
+		return g
+	}, "gossip")
 	actortest.AwaitReady(t, a.parent)
 	return a
 }

@@ -61,16 +61,16 @@ func (a *gossipActor) swept(msg *swept) {
 }
 
 // sweep suspects the members whose machines are silent, and returns them. It suspects none if this agent's own network
-// is in doubt, or if another member reaches one of them.
+// is in doubt, if the path to them loses packets, or if another member reaches one of them.
 func (l *library) sweep(members []messages.Member) (suspects []messages.Member, err error) {
 	responders, silent := l.survey(members)
 	if len(responders) == 0 || len(silent) < minSilent {
 		return nil, nil
 	}
 	var (
-		all                         sync.WaitGroup
-		starved                     bool
-		byUDP, byTCP, gone, relayed []messages.Member
+		all                                sync.WaitGroup
+		starved                            bool
+		byUDP, byTCP, gone, relayed, lossy []messages.Member
 	)
 	began, witnesses := time.Now(), responders[:min(len(responders), peerSample)]
 	all.Go(func() { starved = l.transport.starved(began, l.config.ProbeTimeout) })
@@ -78,11 +78,12 @@ func (l *library) sweep(members []messages.Member) (suspects []messages.Member, 
 	all.Go(func() { byTCP, _ = l.survey(witnesses) })
 	all.Go(func() { gone = passing(silent, l.isMachineGone) })
 	all.Go(func() { relayed = l.pingThrough(responders, silent) })
+	all.Go(func() { lossy = passing(silent[:minSilent], l.isPathLossy) })
 	all.Wait()
 	onlyIndirect := slices.ContainsFunc(relayed, func(m messages.Member) bool {
 		return slices.ContainsFunc(gone, func(g messages.Member) bool { return g.Name == m.Name })
 	})
-	if starved || onlyIndirect || len(byUDP) == 0 || len(byTCP) == 0 || len(gone) < minSilent {
+	if starved || onlyIndirect || len(lossy) > 0 || len(byUDP) == 0 || len(byTCP) == 0 || len(gone) < minSilent {
 		return nil, nil
 	}
 	suspects, err = l.suspect(gone...)
@@ -124,6 +125,14 @@ func (l *library) isMachineGone(m messages.Member) bool {
 	go func() { acked <- l.pingMember(m) }()
 	err := l.dial(m)
 	return !<-acked && isSilence(err)
+}
+
+// isPathLossy reports whether only some of several concurrent dials reach a member. TCP retransmits a SYN after a dial's timeout, so
+// one dial cannot tell packet loss from a dead machine. Unlike UDP pings, dials use up no gossip.
+func (l *library) isPathLossy(m messages.Member) bool {
+	const dials = 16
+	lost := passing(slices.Repeat([]messages.Member{m}, dials), func(m messages.Member) bool { return isSilence(l.dial(m)) })
+	return len(lost) > 0 && len(lost) < dials
 }
 
 // warnReturned pings a few suspects until they have had time to fail, and syncs with the first that responds. Gossip sends a suspicion

@@ -3,6 +3,7 @@ package gossip
 import (
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -76,6 +77,48 @@ func TestShortPartitions(t *testing.T) {
 		t.Logf("after %d s: %d false failures in %d pairs of members", seconds, wrong, pairs)
 		if wrong > pairs/20 {
 			t.Errorf("after %d s: more than 5%% of the pairs have failed", seconds)
+		}
+	}
+}
+
+// TestPacketLoss counts how often a member sees a healthy one fail during a minute of heavy packet loss. memberlist's own probes cause
+// such failures, and sweeps must not add significantly to them. The seeds fix only the losses, because memberlist's choices have none.
+func TestPacketLoss(t *testing.T) {
+	if !*lifeguard {
+		t.Skip("takes two minutes: make lifeguard")
+	}
+	const members, zone, rounds = 9, 3, 20
+	for name, links := range map[string]cut{
+		"whole_pool":  func(int, int) bool { return true },
+		"zone_link":   func(from, to int) bool { return (from <= zone) != (to <= zone) },
+		"one_machine": func(from, to int) bool { return from == 1 || to == 1 },
+	} {
+		for _, percent := range []float64{45, 65} {
+			t.Run(fmt.Sprint(name, "_", percent), func(t *testing.T) {
+				measure := func(e experiment) (mean, standardError float64) {
+					var sum, squares float64
+					for seed := range uint64(rounds) {
+						synctest.Test(t, func(t *testing.T) {
+							t.Cleanup(func() { time.Sleep(time.Minute) })
+							p := e.pool(t)
+							time.Sleep(5 * time.Second)
+							began := time.Now()
+							p.network.lose(percent/100, links, seed)
+							time.Sleep(time.Minute)
+							_, n := p.failures(began, members)
+							sum, squares = sum+float64(n), squares+float64(n*n)
+						})
+					}
+					mean = sum / rounds
+					return mean, math.Sqrt((squares/rounds - mean*mean) / (rounds - 1))
+				}
+				without, errWithout := measure(experiment{members: members, noSweeps: true})
+				with, errWith := measure(experiment{members: members})
+				t.Logf("false failures in each round: %.1f ± %.1f without sweeps, %.1f ± %.1f with them", without, errWithout, with, errWith)
+				if with-without > 4*math.Hypot(errWith, errWithout) {
+					t.Error("sweeps add more than four standard errors")
+				}
+			})
 		}
 	}
 }

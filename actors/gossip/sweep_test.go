@@ -100,6 +100,17 @@ func TestSweepSpares(t *testing.T) {
 	}
 }
 
+// TestSweepSparesLossyLink matters because the link would also lose the refutations. TestPacketLoss shows the effect.
+func TestSweepSparesLossyLink(t *testing.T) {
+	inSweptPool(t, func(t *testing.T, p *sweptPool) {
+		p.at[0].net.lose(0.55, func(from, to int) bool { return (from > sparedMembers) != (to > sparedMembers) }, 1)
+		time.Sleep(2 * time.Minute)
+		if n := p.sweeps(); n > 0 {
+			t.Errorf("%d sweeps have suspected members", n)
+		}
+	})
+}
+
 // pingCounter records the largest number of members that a network has pinged over UDP at one instant.
 type pingCounter struct {
 	network
