@@ -449,7 +449,7 @@ func (b *builder) router() actor.Producer {
 		LANPool:      b.address(lanName),
 		Omitted:      &b.omitted,
 		Raft:         &b.raft,
-		Catalog:      dns.SettledView(b.fsm.View, &b.raft),
+		Catalog:      dns.SettledView(b.dnsView, &b.raft),
 		Age:          b.stateAge(),
 		DNS:          b.cfg.Settings.DNS,
 	})

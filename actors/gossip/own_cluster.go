@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"math/rand/v2"
 	"os"
 	"regexp"
 	"slices"
@@ -75,14 +76,19 @@ func (a *gossipActor) setCluster(id string) {
 	})
 }
 
-// dropMovedMember suspects a member whose agent now belongs to another cluster. It would still respond to probes, and keep the two pools
-// in contact. The rejected announcement may be an old one, so the agent is queried first.
-func (a *gossipActor) dropMovedMember() {
-	own := clusterOf(a.self())
-	if m := a.lib.joinDelegate.moved.Swap(nil); m != nil {
-		a.checkMember(*m, func(l *library, m messages.Member) bool {
-			members, _ := l.readPool(address(m))
-			return slices.ContainsFunc(members, func(n messages.Member) bool { return n.Name == m.Name && inOtherCluster(n, own) })
+// dropStranger runs once per probe interval, and suspects a member that belongs to another cluster since it or this agent has moved. It
+// would still respond to probes, and keep the two pools in contact. Its announcement may be an old one, so it is queried first.
+func (a *gossipActor) dropStranger(members []messages.Member) {
+	own, stranger := clusterOf(a.self()), a.lib.joinDelegate.moved.Swap(nil)
+	for i, first := 0, rand.N(len(members)); stranger == nil && i < len(members); i++ {
+		if m := &members[(first+i)%len(members)]; m.Status == messages.MemberAlive && inOtherCluster(*m, own) && !isServer(*m) {
+			stranger = m
+		}
+	}
+	if stranger != nil {
+		a.checkMember(*stranger, func(l *library, m messages.Member) bool {
+			pool, _ := l.readPool(address(m))
+			return slices.ContainsFunc(pool, func(n messages.Member) bool { return n.Name == m.Name && inOtherCluster(n, own) })
 		})
 	}
 }

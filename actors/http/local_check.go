@@ -129,12 +129,13 @@ func (r *request) reportUnauthorized(status string) (done func(error)) {
 		local.Tell(&messages.CheckUpdateDenied{ID: id, Status: status, Token: token, Pending: pending})
 	}
 	waiting, stop := context.WithCancel(r.Request.Context())
-	go func() {
-		for delay := slowAuthorization; wallclock.Pause(waiting, delay); delay = max(run.TTL/2, slowAuthorization) {
+	slow := time.AfterFunc(slowAuthorization, func() {
+		for more := waiting.Err() == nil; more; more = wallclock.Pause(waiting, max(run.TTL/2, slowAuthorization)) {
 			report(true)
 		}
-	}()
+	})
 	return func(err error) {
+		slow.Stop()
 		if stop(); err != nil {
 			report(false)
 		}

@@ -62,6 +62,8 @@ var (
 		Remedy: []statusrpc.Step{
 			{Text: "If both clusters are in use, make retry_join on each agent lead only to its own cluster, and reload it. A change of -join or " +
 				"start_join needs a restart. If an agent's address now belongs to the other cluster, remove that failed member with `consul force-leave`."},
+			{Text: "If a client agent's servers were rebuilt as a new cluster, and its join list does not lead to them, run `consul join` on " +
+				"a new server, with that agent's address."},
 			{Text: "If `consul members` lists both clusters, separate their pools as the troubleshooting guide describes."},
 			{Text: "If one cluster is retired or was started by mistake, stop its servers, and remove them with `consul force-leave -prune` if " +
 				"they are members. To reuse such a server, move its data directory aside and start it without bootstrap."},

@@ -43,7 +43,7 @@ var (
 		},
 	})
 	DNSOmitsInstances = define(Definition{
-		Cause: "dns-omits-instances", Severity: statusrpc.Warning, Summary: "The catalog is out of date, so DNS omits the instances that gossip reports as failed",
+		Cause: "dns-omits-instances", Severity: statusrpc.Warning, Summary: "The catalog is out of date, so DNS omits the instances that are unreachable or failing",
 		Remedy: []statusrpc.Step{
 			{Text: "Repair the servers, or the network between them and {node}. DNS then returns to the catalog automatically."},
 			thenReload("If the instances work and a firewall blocks only the agents' ports, add `dns_config { disable_gossip_health = true }` on {node}."),
