@@ -12,7 +12,7 @@
 //	certs       TLS and leaf certificates
 //	tokens      the agent's own ACL tokens
 //	serverrpc   the RPC listener for other agents, on port 8300
-//	router      the servers in use, and whether one has a leader
+//	router      the servers in use, and the machines that respond without a leader
 //	gossip-wan  the gossip pool of all datacenters' servers
 //	gossip-lan  the gossip pool of this datacenter's agents
 //	event       recent user events

@@ -226,7 +226,7 @@ var table = []Key{
 	{"dns_config.node_ttl", Duration, "0s", Supported | Reloadable | Lenient, "TTL for node lookups"},
 	{"dns_config.service_ttl", Durations, "", Supported | Reloadable | Lenient, "TTL for service lookups, by service name; accepts wildcards such as `web*` and `*`"},
 	{"dns_config.only_passing", Bool, "false", Supported | Reloadable, "also exclude instances with a check in the warning state"},
-	{"dns_config.disable_gossip_health", Bool, "false", Supported | Reloadable, "keep returning instances that gossip reports as failed while there is no leader"},
+	{"dns_config.disable_gossip_health", Bool, "false", Supported | Reloadable, "keep returning unreachable and failing instances while there is no leader"},
 	{"dns_config.udp_answer_limit", Count, "3", Supported | Reloadable, "maximum records in a UDP response without EDNS; 0 returns as many as fit"},
 	{"dns_config.udp_response_rate", Count, "2000", Supported | Reloadable, "maximum UDP responses per second from each socket to one public network (/24 or /56), counted in units of 512 bytes; 0 is unlimited"},
 	{"dns_config.a_record_limit", Count, "0", Supported | Reloadable, "maximum A and AAAA records in a response; 0 is unlimited"},

@@ -18,7 +18,7 @@ var (
 	DNSQuery     = timer("dns.domain_query", "duration of a forward DNS lookup", "it exceeds the clients' timeout, which is often 2 s", "node")
 	DNSPTRQuery  = timer("dns.ptr_query", "duration of a reverse DNS lookup", "", "node")
 	DNSStale     = counter("dns.stale_queries", "DNS responses based on data that may be more than 5 s old", "it increases: the agent has lost its connection to the servers")
-	DNSOmitted   = gauge("dns.omitted_instances", "", "instances that are healthy in this agent's catalog, but that DNS omits because there is no leader and gossip reports them as failed", "it is above 0: run `consul status`")
+	DNSOmitted   = gauge("dns.omitted_instances", "", "instances that are healthy in this agent's catalog, but that DNS omits because there is no leader and their agents do not respond or report a failing check", "it is above 0: run `consul status`")
 	DNSRemote    = counter("dns.remembered", "DNS responses served from the cache because a remote datacenter is unreachable", "it increases: check `consul members -wan`")
 	DNSInvalid   = counter("dns.invalid", "malformed DNS queries", "")
 	DNSPanic     = counter("dns.panics", "DNS queries that caused a panic; other queries are not affected", "it increases: report a bug with the stack trace from the log")
