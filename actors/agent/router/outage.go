@@ -2,6 +2,7 @@ package router
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"go.uber.org/zap"
@@ -65,7 +66,7 @@ func (a *routerActor) pingMachines(pool *messages.PoolView, now time.Time) {
 	if a.pinging {
 		return
 	}
-	if r := a.persistent.outage.nextPings(pool, now); len(r.addrs) > 0 {
+	if r := a.persistent.outage.nextPings(pool, now, rand.N[int]); len(r.addrs) > 0 {
 		a.pinging = true
 		go func() { a.self.Tell(&machinesPinged{a, r, pool.PingAll(r.addrs)}) }()
 	}

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"time"
@@ -27,8 +26,8 @@ type pingRound struct {
 	addrs    []netip.AddrPort // of the machines, and then of the witnesses
 }
 
-// nextPings returns the round that is due. It has no addresses if none is.
-func (o *outage) nextPings(pool *messages.PoolView, now time.Time) (r pingRound) {
+// nextPings returns the round that is due. It has no addresses if none is. random returns a number below n.
+func (o *outage) nextPings(pool *messages.PoolView, now time.Time, random func(n int) int) (r pingRound) {
 	var suspects, witnesses []*machine
 	for _, m := range o.machines {
 		switch {
@@ -39,12 +38,13 @@ func (o *outage) nextPings(pool *messages.PoolView, now time.Time) (r pingRound)
 			suspects = append(suspects, m)
 		}
 	}
-	spread := rand.N(time.Duration(len(witnesses)+1) * turnSpread)
-	if len(suspects) == 0 {
+	spread := time.Duration(random(len(witnesses)+1)) * turnSpread
+	switch {
+	case len(suspects) == 0:
 		o.nextTurn = time.Time{}
-	} else if o.nextTurn.IsZero() {
+	case o.nextTurn.IsZero():
 		o.nextTurn = now.Add(spread)
-	} else if !now.Before(o.nextTurn) {
+	case !now.Before(o.nextTurn):
 		o.nextTurn = now.Add(max(pingInterval, 2*spread))
 		slices.SortFunc(suspects, func(a, b *machine) int { return a.turn.Compare(b.turn) })
 		r.inTurn = min(len(suspects), turnPings)
@@ -61,8 +61,9 @@ func (o *outage) nextPings(pool *messages.PoolView, now time.Time) (r pingRound)
 		}
 	}
 	if slices.ContainsFunc(r.machines, func(m *machine) bool { return !m.gone }) {
-		for _, i := range rand.Perm(len(witnesses))[:min(len(witnesses), maxWitnesses)] {
-			r.addrs = append(r.addrs, witnesses[i].gossipAddr())
+		for range min(len(witnesses), maxWitnesses) {
+			i := random(len(witnesses))
+			r.addrs, witnesses = append(r.addrs, witnesses[i].gossipAddr()), slices.Delete(witnesses, i, i+1)
 		}
 	}
 	return r
