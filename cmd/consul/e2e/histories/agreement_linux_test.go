@@ -67,7 +67,7 @@ func (r *run) forgetRetired(p *process) error {
 	}
 	for _, name := range r.model.Names((*model.Node).Retired) {
 		// Both requests fail once the node is unknown. If they fail earlier, the other conditions show it.
-		err := p.operate(http.MethodPut, "agent/force-leave/"+string(name), "")
+		err := p.operate(http.MethodPut, "agent/force-leave/"+r.nodeName(name), "")
 		if err != nil {
 			r.removeForgottenPeer(p, name)
 		}
@@ -135,7 +135,7 @@ func hasKeys(p *process, keys model.Keys) error {
 
 func (r *run) seesAllServices(p *process) (err error) {
 	for _, name := range r.model.Names(func(n *model.Node) bool { return n.Up && n.Name.IsClient() }) {
-		err = errors.Join(err, offersService(p, name))
+		err = errors.Join(err, offersService(p, r.nodeName(name)))
 	}
 	return err
 }

@@ -19,8 +19,8 @@ const electionTime = 3 * time.Second
 
 // check compares the cluster with the model, and updates the model's knowledge.
 func (r *run) check() *violation {
-	v := firstViolation(r.checkAlive, r.checkVotersKept, r.checkCopy, r.checkPool, r.checkLeader, r.checkServing, r.checkForgotten,
-		r.checkStatus, r.checkDNS, r.checkApplications)
+	v := firstViolation(r.checkAlive, r.checkVotersKept, r.checkCopy, r.checkPool, r.checkAtRest, r.checkLeader, r.checkServing,
+		r.checkForgotten, r.checkStatus, r.checkDNS, r.checkApplications)
 	if v == nil {
 		r.startApplications()
 	}
@@ -61,17 +61,21 @@ func (r *run) checkApart() *violation {
 		members, membersErr = get[[]api.AgentMember](neighbour, "agent/members")
 		return errors.Join(keysErr, membersErr)
 	})
+	own := 1 + r.model.Count(func(n *model.Node) bool { return r.machines[n.Name].rebuilt != nil })
 	switch {
 	case len(keys) > 0:
 		err = fmt.Errorf("the second cluster has %d of the first one's keys, such as %s", len(keys), keys[0])
-	case len(members) > 1:
-		err = fmt.Errorf("the second cluster's gossip pool has %d members instead of 1", len(members))
+	case len(members) > own:
+		err = fmt.Errorf("the second cluster's gossip pool has %d members instead of %d", len(members), own)
 	}
 	return violated(staysApart, err)
 }
 
 // checkLeader waits for a write, and then checks what needs a leader.
 func (r *run) checkLeader() *violation {
+	if r.story.Shape.ExactDNS && !r.model.MayLead() {
+		return nil // checkAtRest has already waited
+	}
 	must, timeout := r.model.MustLead(), electionTime
 	if must {
 		timeout = agenttest.Patience

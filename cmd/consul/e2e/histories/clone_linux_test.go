@@ -20,7 +20,7 @@ func (r *run) clone(m *machine) error {
 	if err != nil {
 		return err
 	}
-	clone := &machine{name: m.name, dir: r.t.TempDir(), settings: m.settings}
+	clone := &machine{name: m.name, dir: r.t.TempDir(), settings: m.settings, renames: m.renames}
 	m.process.Signal(syscall.SIGSTOP)
 	output, err := exec.Command("cp", "-a", m.dataDir(), clone.dataDir()).CombinedOutput()
 	m.process.Signal(syscall.SIGCONT)
@@ -50,7 +50,7 @@ func (r *run) checkCopy() *violation {
 		if !strings.Contains(p.Output(), "data directory is a copy") {
 			return fmt.Errorf("the copy of %s reports nothing: %s", name, p.lastLines())
 		}
-		found, err := get[api.CatalogNode](r.contact(), "catalog/node/"+string(name)+"?consistent")
+		found, err := get[api.CatalogNode](r.contact(), "catalog/node/"+p.nodeName+"?consistent")
 		if found.Node == nil || found.Node.Address != r.ip(name) {
 			return errors.Join(err, fmt.Errorf("the catalog has %+v, but %s is at %s", found.Node, name, r.ip(name)))
 		}

@@ -22,6 +22,7 @@ type config struct {
 	NodeMeta        map[string]string `json:"node_meta,omitempty"`
 	Secure          bool              `json:"secure,omitempty"`
 	JoinTokenFile   string            `json:"join_token_file,omitempty"`
+	ReapAfter       string            `json:"advertise_reconnect_timeout,omitempty"`
 	RetryJoin       []string          `json:"retry_join"`
 	Autopilot       autopilot         `json:"autopilot,omitzero"`
 	Service         service           `json:"service,omitzero"`
@@ -71,6 +72,9 @@ func (r *run) configure(m *machine) {
 	}
 	if shape.Ephemeral && !c.Server { // a replacement must also have the service
 		c.Service = service{"web", r.token}
+	}
+	if shape.Reaping && !c.Server {
+		c.ReapAfter = "1s"
 	}
 	if shape.FixedIDs {
 		c.NodeID = fixedID(m.name)

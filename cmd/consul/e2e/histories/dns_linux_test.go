@@ -14,17 +14,26 @@ import (
 // errWrongResponse marks a DNS error that is not a timeout.
 var errWrongResponse = errors.New("wrong DNS response")
 
-// resolves returns an error unless the agent's DNS response for a name includes an address.
-func (p *process) resolves(name, ip string) error {
-	conn, err := p.Dial(p.ctx, "udp", p.DNSAddr)
+// query looks up a name's A records over "udp" or "tcp".
+func (p *process) query(protocol, name string) (*dns.Msg, error) {
+	conn, err := p.Dial(p.ctx, protocol, p.DNSAddr)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer conn.Close()
 	client := dns.Client{Timeout: requestTimeout}
 	reply, _, err := client.ExchangeWithConn(new(dns.Msg).SetQuestion(name, dns.TypeA), &dns.Conn{Conn: conn})
 	if err != nil {
-		return fmt.Errorf("%s: DNS query for %s: %w", p.Name, name, err)
+		return nil, fmt.Errorf("%s: DNS query for %s: %w", p.Name, name, err)
+	}
+	return reply, nil
+}
+
+// resolves returns an error unless the agent's DNS response for a name includes an address. A UDP response has at most three records.
+func (p *process) resolves(protocol, name, ip string) error {
+	reply, err := p.query(protocol, name)
+	if err != nil {
+		return err
 	}
 	if !slices.ContainsFunc(reply.Answer, func(rr dns.RR) bool { return dns.Field(rr, 1) == ip }) {
 		return fmt.Errorf("%w from %s for %s: %s %v, want %s", errWrongResponse, p.Name, name, dns.RcodeToString[reply.Rcode], reply.Answer, ip)
@@ -33,11 +42,13 @@ func (p *process) resolves(name, ip string) error {
 }
 
 // resolvesItself looks up the agent's node, which does not depend on health checks.
-func (p *process) resolvesItself() error { return p.resolves(p.Name+".node.consul.", p.Addr) }
+func (p *process) resolvesItself() error {
+	return p.resolves("udp", p.nodeName+".node.consul.", p.Addr)
+}
 
 func (r *run) resolvesAllServices(p *process) (err error) {
 	for _, name := range r.model.Names(func(n *model.Node) bool { return n.Up && n.Name.IsClient() }) {
-		err = errors.Join(err, p.resolves("web.service.consul.", r.ip(name)))
+		err = errors.Join(err, p.resolves("tcp", "web.service.consul.", r.ip(name)))
 	}
 	return err
 }

@@ -17,6 +17,10 @@
 // often within the leader's lease, and only a majority returns. Neither a leave nor an operator takes a server's vote unless the servers
 // that respond are a quorum without it, so that majority must accept writes without help.
 //
+// Another quarter of the seeds are client outages, which -client-outages selects. While there is no quorum or no server, one or two of four
+// client agents get a signal or leave. They return unchanged, renamed, moved, reaped or after a force-leave, or their machine is rebuilt
+// for the second cluster. A check may fail and recover, and client agents may be paused or cut off.
+//
 // After each step:
 //
 //   - no agent has exited by itself, and no agent uses or has joined the second cluster
@@ -31,6 +35,14 @@
 //   - a clone of a client agent says that it is a copy, and the catalog keeps the original's address
 //   - an ephemeral node that is down disappears from the catalog and from the enrolled nodes
 //   - the status reports a problem while an agent is down, paused or cut off
+//
+// Client outages have the shape exact-dns, in which each check also waits until the cluster is at rest:
+//
+//   - each agent lists exactly the agents of its cluster that it can reach as alive, unless one has lost all contact with the pool
+//   - with a leader, DNS returns exactly the instances whose agent runs and whose check passes
+//   - without one, it returns exactly the catalog's healthy instances whose agent responds at the catalog's address with a passing check
+//   - if no instance would remain, it returns the catalog's; an agent that reaches no other agent keeps what it last knew
+//   - an agent that has restarted in the outage returns SERVFAIL; if a server has run since then, it may return the right instances instead
 //
 // At the end, the test heals all faults, completes the upgrade, and starts every agent that was not removed. It runs `raft recover` only
 // if lost disks may have cost the quorum, and the status names it. It removes destroyed servers with the status's commands. A secure

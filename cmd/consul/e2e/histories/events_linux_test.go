@@ -48,6 +48,17 @@ func (r *run) begin(e story.Event) (finisher, error) {
 		r.wipe(m)
 	case story.Move:
 		r.move(m)
+	case story.Rename:
+		m.kill()
+		m.renames++
+	case story.Reap:
+		return r.reap(m), nil
+	case story.Rebuild:
+		return nil, r.rebuild(m)
+	case story.FailCheck:
+		return nil, m.process.operate(http.MethodPut, "agent/check/fail/service:web", "")
+	case story.PassCheck:
+		return nil, m.process.operate(http.MethodPut, "agent/check/pass/service:web", "")
 	case story.Stop:
 		return m.process.signalToExit(syscall.SIGTERM)
 	case story.Interrupt:

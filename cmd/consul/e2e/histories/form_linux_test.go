@@ -72,7 +72,7 @@ func (r *run) registerServices() error {
 	return eventually(agenttest.Patience, func() (err error) {
 		for _, m := range r.machines {
 			if m.name.IsClient() && !r.story.Shape.Ephemeral {
-				err = errors.Join(err, m.process.operate(http.MethodPut, "agent/service/register", `{"Name": "web", "Port": 80}`))
+				err = errors.Join(err, m.process.operate(http.MethodPut, "agent/service/register", r.serviceDefinition(m)))
 			}
 		}
 		return err

@@ -25,6 +25,8 @@ var (
 	clusters  = flag.Int("clusters", 8, "how many histories run concurrently, unless the machine is overloaded")
 	shrinkFor = flag.Duration("shrink", 10*time.Minute, "how long to shrink the failing histories, in total")
 	keepLogs  = flag.Bool("keep-logs", false, "with -artifacts, also keep the logs of the histories that pass")
+
+	clientOutages = flag.Bool("client-outages", false, "skip the seeds whose history is not a client outage")
 )
 
 func TestMain(m *testing.M) { agenttest.Main(m) }
@@ -82,10 +84,12 @@ func generatedHistories(t *testing.T) (all []*history) {
 		first = 1 + rand.Uint64N(1e9)
 	}
 	if *count > 0 {
-		t.Logf("to repeat the generated histories: -seed %d -histories %d", first, *count)
+		t.Logf("to repeat the generated histories: -seed %d -histories %d -client-outages=%t", first, *count, *clientOutages)
 	}
-	for i := range uint64(*count) {
-		all = append(all, &history{name: fmt.Sprint("seed-", first+i), story: model.Generate(first + i)})
+	for seed := first; len(all) < *count; seed++ {
+		if !*clientOutages || model.HasClientOutage(seed) {
+			all = append(all, &history{name: fmt.Sprint("seed-", seed), story: model.Generate(seed)})
+		}
 	}
 	return all
 }

@@ -36,9 +36,9 @@ func (r *run) checkClients(via *process) *violation {
 	for _, n := range r.model.Nodes {
 		m := r.machines[n.Name]
 		switch {
-		case !n.Name.IsClient():
+		case !n.Name.IsClient(), n.Failing:
 		case !n.Disturbed:
-			err := errors.Join(holdsLock(via, m), offersService(via, n.Name))
+			err := errors.Join(holdsLock(via, m), offersService(via, m.nodeName()))
 			switch {
 			case err == nil:
 				m.lock.overloaded = overloaded()
@@ -67,9 +67,9 @@ func holdsLock(via *process, m *machine) error {
 	return err
 }
 
-func offersService(via *process, name story.Name) error {
+func offersService(via *process, name string) error {
 	entries, err := get[[]api.ServiceEntry](via, "health/service/web?passing&consistent")
-	if err == nil && !slices.ContainsFunc(entries, func(e api.ServiceEntry) bool { return e.Node.Node == string(name) }) {
+	if err == nil && !slices.ContainsFunc(entries, func(e api.ServiceEntry) bool { return e.Node.Node == name }) {
 		return fmt.Errorf("%s has %w its healthy service", name, errLost)
 	}
 	return err
@@ -78,7 +78,7 @@ func offersService(via *process, name story.Name) error {
 // notFailed returns an error while a server lists a client agent as failed. The leader takes 0.2 s to confirm a failure, so the catalog
 // can still be healthy when a block ends, although the failure is about to destroy the node's sessions.
 func (r *run) notFailed(name story.Name) error {
-	failed := func(m api.AgentMember) bool { return m.Name == string(name) && m.Status == agenttest.Failed }
+	failed := func(m api.AgentMember) bool { return m.Name == r.nodeName(name) && m.Status == agenttest.Failed }
 	for _, server := range r.working(func(n *model.Node) bool { return n.Name.MayVote() }) {
 		members, err := get[[]api.AgentMember](server, "agent/members")
 		if err != nil {
@@ -93,7 +93,7 @@ func (r *run) notFailed(name story.Name) error {
 
 // relock acquires a new lock through a client agent, once it is alive and its service is healthy.
 func (r *run) relock(m *machine) error {
-	err := errors.Join(r.notFailed(m.name), offersService(m.process, m.name))
+	err := errors.Join(r.notFailed(m.name), offersService(m.process, m.nodeName()))
 	if err != nil {
 		return err
 	}

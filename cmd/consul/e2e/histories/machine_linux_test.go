@@ -35,6 +35,10 @@ type machine struct {
 
 	formerIDs []string // the node IDs on its lost disks
 
+	renames   int      // see nodeName
+	catalogIP string   // its address when the cluster was last at rest with a leader
+	rebuilt   *machine // the second cluster's agent that has taken its name and address, or nil
+
 	process  *process // the latest one
 	endFault func()   // nil without a fault
 	lock     heldLock
@@ -110,6 +114,9 @@ func (r *run) spawn(m *machine) {
 	if !r.story.Shape.Slow() {
 		o.Args = append(o.Args, "-hcl", detection)
 	}
+	if m.renames > 0 {
+		o.Args = append(o.Args, "-node", m.nodeName())
+	}
 	if m.disk != nil {
 		o.Host = m.disk
 	}
@@ -118,6 +125,7 @@ func (r *run) spawn(m *machine) {
 		o.Binary = r.previous
 	}
 	m.process = newProcess(r.t, agenttest.Launch(r.t, o), r.token)
+	m.process.nodeName = m.nodeName()
 }
 
 // kill ends a node's process, and with it the node's fault.

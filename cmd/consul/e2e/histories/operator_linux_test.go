@@ -52,7 +52,7 @@ func (r *run) operateOnNode(e story.Event, m *machine) (finisher, error) {
 	case via == nil:
 		return nil, errNoContact
 	case e.Verb == story.ForceLeave:
-		return request(via, http.MethodPut, "agent/force-leave/"+string(m.name), ""), nil
+		return request(via, http.MethodPut, "agent/force-leave/"+m.nodeName(), ""), nil
 	case e.Verb == story.RemovePeer:
 		return request(via, http.MethodDelete, "operator/raft/peer?id="+r.nodeID(m), ""), nil
 	case e.Verb == story.Transfer:

@@ -67,7 +67,7 @@ func (r *run) unseenBy(p *process) ([]*process, error) {
 
 func (r *run) isAlive(members []api.AgentMember, name story.Name) bool {
 	return slices.ContainsFunc(members, func(m api.AgentMember) bool {
-		return m.Name == string(name) && m.Addr == r.ip(name) && m.Status == agenttest.Alive
+		return m.Name == r.nodeName(name) && m.Addr == r.ip(name) && m.Status == agenttest.Alive
 	})
 }
 
@@ -79,7 +79,7 @@ func (r *run) hasSavedPeers(p *process) error {
 	}
 	last := func(line string) int { return strings.LastIndex("\n"+string(content), "\n"+line) }
 	for _, o := range r.working(anyNode) {
-		if o != p && last("alive: "+o.Name+" "+o.Addr+":") <= max(last("not-alive: "+o.Name), last("leave")) {
+		if o != p && last("alive: "+o.nodeName+" "+o.Addr+":") <= max(last("not-alive: "+o.nodeName), last("leave")) {
 			return fmt.Errorf("%s has not saved the address of %s", p.Name, o.Name)
 		}
 	}

@@ -34,7 +34,7 @@ func (o *operator) maintainClient() {
 		o.do(server, remote, "server-2", "c1", "curl", "curl -H 'X-Consul-Token: "+o.token+"'")
 	}
 	hidden := func() error {
-		err := server.process.resolves("web.service.consul.", o.ip("c1"))
+		err := server.process.resolves("udp", "web.service.consul.", o.ip("c1"))
 		if !errors.Is(err, errWrongResponse) {
 			return errors.Join(errors.New("DNS still has the service"), err)
 		}

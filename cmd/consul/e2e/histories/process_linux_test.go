@@ -28,11 +28,12 @@ type process struct {
 	http  *http.Client
 	token atomic.Pointer[string]
 
-	resolved bool // it has found its node in DNS; see checkDNS
+	nodeName string // it differs from Name after a rename
+	resolved bool   // it has found its node in DNS; see checkDNS
 }
 
 func newProcess(t *testing.T, a *agenttest.Agent, token string) *process {
-	p := &process{Agent: a, ctx: t.Context(), http: a.HTTPClient()}
+	p := &process{Agent: a, nodeName: a.Name, ctx: t.Context(), http: a.HTTPClient()}
 	p.token.Store(&token)
 	t.Cleanup(p.http.CloseIdleConnections)
 	return p

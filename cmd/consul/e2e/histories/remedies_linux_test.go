@@ -72,7 +72,7 @@ func (r *run) removeAsAdvised(p *process) error {
 	gone := map[string]bool{}
 	for _, name := range r.model.Names(func(n *model.Node) bool { return n.Destroyed }) {
 		m := r.machines[name]
-		for _, word := range append([]string{string(name), r.nodeID(m)}, m.formerIDs...) {
+		for _, word := range append([]string{m.nodeName(), r.nodeID(m)}, m.formerIDs...) {
 			gone[word] = true
 		}
 	}

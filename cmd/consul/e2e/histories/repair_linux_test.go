@@ -22,6 +22,7 @@ func (r *run) repair() *violation {
 		r.restoreRetryJoin,
 		func() *violation { return r.happenTo(story.Upgrade, func(n *model.Node) bool { return n.Previous }) },
 		func() *violation { return r.happenTo(story.Start, stopped) },
+		func() *violation { return r.happenTo(story.PassCheck, func(n *model.Node) bool { return n.Failing }) },
 		r.checkPool,
 		r.restoreQuorum,
 		r.check,

@@ -34,6 +34,8 @@ const (
 	keepsLocks  rule = "an undisturbed client agent must keep its service and its lock"
 	keepsReads  rule = "an application must see no error without an outage"
 	servesDNS   rule = "an agent must keep serving DNS"
+	knowsPool   rule = "an agent must list exactly the reachable agents of its cluster as alive"
+	exactDNS    rule = "DNS must return exactly the healthy instances that the agent can reach"
 	keepsPlace  rule = "a copy of a client agent must say so, and must not replace the original"
 	forgets     rule = "an ephemeral node that is gone must lose its name"
 	reports     rule = "the status must report a broken agent"

@@ -59,6 +59,8 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 		return n.Works() && (!server || !c.Shape.Pauses) // the end of a short pause would resume it
 	case story.Move:
 		return true
+	case story.Rename, story.Reap, story.Rebuild, story.FailCheck, story.PassCheck:
+		return !server && !c.Shape.Secure && c.allowsOnClient(n, e.Verb)
 	case story.Upgrade:
 		return n.Previous
 	case story.ForceLeave:
@@ -78,6 +80,19 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 		return c.Shape.Neighbour && len(c.Shape.Previous) == 0 && c.Faultless() && !c.has(func(n *Node) bool { return !n.Up || n.Empty })
 	}
 	return e.Verb.IsFault() && n.Works()
+}
+
+// allowsOnClient covers the events that only client agents have. In a secure cluster, they would need new credentials or a server.
+func (c *Cluster) allowsOnClient(n *Node, verb story.Verb) bool {
+	switch verb {
+	case story.Reap:
+		return c.Shape.Reaping && !n.Up && c.Faultless()
+	case story.Rebuild:
+		return c.Shape.Neighbour && len(c.Shape.Previous) == 0 && !n.Up && c.Faultless()
+	case story.FailCheck, story.PassCheck:
+		return n.Works() && n.Failing == (verb == story.PassCheck)
+	}
+	return true
 }
 
 // maxRotations is how often the CA can be rotated before the status asks for new join tokens.

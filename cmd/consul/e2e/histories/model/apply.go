@@ -44,6 +44,7 @@ func (c *Cluster) Apply(e story.Event) {
 	c.doubtContacts(e)
 	c.update()
 	c.markDisturbed()
+	c.trackInstances(e)
 }
 
 func (c *Cluster) applyTo(n *Node, verb story.Verb) {
@@ -55,7 +56,7 @@ func (c *Cluster) applyTo(n *Node, verb story.Verb) {
 		if n.Name.MayVote() {
 			n.Vote = max(n.Vote, MaybeVoter)
 		}
-	case story.Kill:
+	case story.Kill, story.Rename:
 		n.exit()
 	case story.Stop:
 		n.exit()
@@ -84,6 +85,10 @@ func (c *Cluster) applyTo(n *Node, verb story.Verb) {
 		n.Repointed = true
 	case story.Merge:
 		c.Merged = true
+	case story.Rebuild:
+		n.Destroyed = true
+	case story.FailCheck, story.PassCheck:
+		n.Failing, n.Disturbed = verb == story.FailCheck, true
 	}
 	if verb.IsFault() {
 		n.Fault = verb

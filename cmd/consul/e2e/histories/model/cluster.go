@@ -40,6 +40,7 @@ type Node struct {
 
 	contacts map[story.Name]contact
 	sought   bool // the voters certainly search for it while it is missing
+	view     view
 
 	// Only for servers:
 	dismissed bool   // it has left or was removed, and the leader may not know of its return
@@ -50,6 +51,8 @@ type Node struct {
 	// Only for client agents:
 	Registered bool // it is certainly in the catalog
 	Disturbed  bool // it may have lost its service or its lock
+	Failing    bool // its service's check is critical
+	instance   instance
 }
 
 // Works reports whether the agent runs without a fault of its own.

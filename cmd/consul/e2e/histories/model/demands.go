@@ -102,7 +102,7 @@ func (c *Cluster) Broken() []story.Name {
 		return nil
 	}
 	return c.Names(func(n *Node) bool {
-		member := n.Vote == Voter || n.Registered && !n.Previous && !c.Shape.Ephemeral
+		member := n.Vote == Voter || n.Registered && !n.Previous && !c.Shape.Ephemeral && !c.Shape.Reaping
 		return member && (!n.Up || n.Fault == story.Pause || c.isolated(story.BlockRPC, n) || c.isolated(story.BlockGossip, n))
 	})
 }

@@ -34,8 +34,12 @@ type generator struct {
 
 // Generate returns the history for a seed. Each history uses only a few kinds of events (swarm testing), because a history of all
 // kinds rarely repeats any of them, or combines two in the order that matters. Every third history also has outages.
+// A quarter of the histories consist of a client outage instead; see HasClientOutage.
 func Generate(seed uint64) story.Story {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0))}
+	if HasClientOutage(seed) {
+		return g.clientOutage()
+	}
 	outages := seed%3 == 0
 	shape := g.shape(outages)
 	if len(shape.Previous) == 0 && !shape.Zones { // with zones, autopilot may replace a slow voter

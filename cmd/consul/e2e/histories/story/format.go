@@ -51,7 +51,7 @@ func (s *Shape) options() []field[bool] {
 	return []field[bool]{
 		{"zones", &s.Zones}, {"secure", &s.Secure}, {"init", &s.Init}, {"ephemeral", &s.Ephemeral},
 		{"fixed-ids", &s.FixedIDs}, {"neighbour", &s.Neighbour}, {"slow-disks", &s.SlowDisks}, {"pauses", &s.Pauses},
-		{"leave-on-terminate", &s.LeaveOnTerminate},
+		{"leave-on-terminate", &s.LeaveOnTerminate}, {"exact-dns", &s.ExactDNS}, {"reaping", &s.Reaping},
 	}
 }
 

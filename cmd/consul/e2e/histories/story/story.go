@@ -48,6 +48,8 @@ type Shape struct {
 	Neighbour bool   // a second cluster with the same datacenter name is within reach
 	SlowDisks bool   // every sync of every server is slow, from the start until the repairs
 	Pauses    bool   // the servers pause briefly in turn, from the first step until the repairs
+	ExactDNS  bool   // each check waits until gossip and DNS are at rest, and compares all members and instances
+	Reaping   bool   // gossip reaps a client agent within seconds of its failure or leave
 	Previous  []Name // the agents that run the previous release
 
 	LeaveOnTerminate bool // SIGTERM also makes servers leave; needs a recipe that lists all servers

@@ -20,6 +20,15 @@ const (
 	Clone     Verb = "clone"     // run a copy of a client agent's data directory at a new address, until the next step
 )
 
+// Events of a client agent.
+const (
+	Rename    Verb = "rename"     // kill it, and give it a new node name; the story keeps calling it by the first one
+	Reap      Verb = "reap"       // wait until all agents have reaped it; needs Shape.Reaping
+	Rebuild   Verb = "rebuild"    // once it is known to be down, start an agent of the second cluster with its name and address
+	FailCheck Verb = "fail-check" // make its service's check critical, also after a restart
+	PassCheck Verb = "pass-check"
+)
+
 // Faults of one agent. They last until Heal, or until its process exits.
 const (
 	Pause            Verb = "pause"
@@ -60,10 +69,11 @@ const (
 var (
 	faults       = []Verb{Pause, HangDisk, SlowDisk, FillDisk, ExhaustFiles, LosePackets, DropLargePackets}
 	blocks       = []Verb{BlockRPC, BlockGossip, Partition}
+	clientVerbs  = []Verb{Rename, Reap, Rebuild, FailCheck, PassCheck}
 	clusterVerbs = []Verb{Heal, Save, Restore, RotateCA, RotateGossipKey}
 
 	// Verbs lists all kinds of events.
-	Verbs = slices.Concat(faults, blocks, clusterVerbs,
+	Verbs = slices.Concat(faults, blocks, clientVerbs, clusterVerbs,
 		[]Verb{Start, Add, Stop, Kill, Leave, Interrupt, Wipe, Destroy, Move, Upgrade, Clone, ForceLeave, RemovePeer, Transfer, Join, Repoint, Merge})
 )
 
