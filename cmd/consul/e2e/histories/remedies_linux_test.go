@@ -69,18 +69,19 @@ func (r *run) joinAsAdvised() (failures error) {
 // removeAsAdvised runs the commands that the status prints for the machines that are permanently gone. The other conditions of
 // the agreement show whether that was enough.
 func (r *run) removeAsAdvised(p *process) error {
-	gone := map[string]bool{}
+	gone := map[string]*model.Node{}
 	for _, name := range r.model.Names(func(n *model.Node) bool { return n.Destroyed }) {
 		m := r.machines[name]
 		for _, word := range append([]string{m.nodeName(), r.nodeID(m)}, m.formerIDs...) {
-			gone[word] = true
+			gone[word] = r.model.Node(name)
 		}
 	}
 	if len(gone) == 0 || r.problems(p) == nil {
 		return nil
 	}
 	for _, match := range removalCommand.FindAllStringSubmatch(r.advice(p), -1) {
-		if gone[match[1]] {
+		if n := gone[match[1]]; n != nil {
+			n.Registered = false
 			_, err := r.command(p, match[0])
 			return err
 		}
