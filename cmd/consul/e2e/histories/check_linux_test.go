@@ -61,7 +61,7 @@ func (r *run) checkApart() *violation {
 		members, membersErr = get[[]api.AgentMember](neighbour, "agent/members")
 		return errors.Join(keysErr, membersErr)
 	})
-	own := 1 + r.model.Count(func(n *model.Node) bool { return r.machines[n.Name].rebuilt != nil })
+	own := 1 + r.countRebuilt()
 	switch {
 	case len(keys) > 0:
 		err = fmt.Errorf("the second cluster has %d of the first one's keys, such as %s", len(keys), keys[0])
@@ -148,12 +148,14 @@ type status struct {
 }
 
 // problems returns an error if an agent reports problems, or cannot report. Fewer than three servers cannot tolerate a failure.
-// A history may cause frequent elections, and that warning outlasts the repairs.
+// A history may cause frequent elections, and that warning outlasts the repairs. So does the warning about a rejected second cluster,
+// which an agent meets if it contacts a rebuilt machine.
 func (r *run) problems(p *process) error {
 	s, err := get[status](p, "operator/status")
 	small := r.model.Count(func(n *model.Node) bool { return n.Name.MayVote() && n.Up }) < 3
 	for _, problem := range s.Problems {
-		expected := problem.Cause == "elections-frequent" || problem.Cause == "no-failure-tolerance" && small
+		expected := problem.Cause == "elections-frequent" || problem.Cause == "no-failure-tolerance" && small ||
+			problem.Cause == "foreign-cluster" && r.countRebuilt() > 0
 		if !expected {
 			err = errors.Join(err, fmt.Errorf("%s reports %s: %v", p.Name, problem.Cause, problem.Entries))
 		}

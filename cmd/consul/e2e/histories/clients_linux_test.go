@@ -50,6 +50,15 @@ func (r *run) rebuild(m *machine) error {
 	return nil
 }
 
+func (r *run) countRebuilt() (count int) {
+	for _, m := range r.machines {
+		if m.rebuilt != nil {
+			count++
+		}
+	}
+	return count
+}
+
 // awaitNoMember waits until none of the agents lists a member that matches.
 func awaitNoMember(agents []*process, match func(api.AgentMember) bool) error {
 	return eventually(agenttest.Patience, func() (failures error) {

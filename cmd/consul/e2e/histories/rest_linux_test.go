@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -143,7 +144,8 @@ func compare(subject string, list []string, want map[string]model.Verdict) error
 		}
 	}
 	if len(wrong) > 0 {
-		return fmt.Errorf("%s %s", subject, slices.Min(wrong))
+		slices.Sort(wrong)
+		return fmt.Errorf("%s %s", subject, strings.Join(wrong, ", and "))
 	}
 	return nil
 }
