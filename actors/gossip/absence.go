@@ -23,6 +23,8 @@ type presenceDelegate struct {
 	probed    atomic.Bool
 	dialed    atomic.Bool // a stream has arrived, which is how probes reach an agent without UDP
 	forceLeft atomic.Bool
+
+	refutedLeave atomic.Bool // a member has reported this agent as left or dead; only memberlist's log says so
 }
 
 // watch installs the delegate. See watchConflicts for when to call it.
@@ -75,6 +77,9 @@ func (a *gossipActor) checkAbsence() {
 	a.absence.observe(probed || udpBlocked && dialed, silenceLimit(len(members), lib.config.ProbeInterval), time.Now())
 	if lib.presence.forceLeft.Swap(false) {
 		a.absence.suspected = true
+	}
+	if lib.presence.refutedLeave.Swap(false) { // the leader may have deregistered the node for its previous process's leave
+		a.cfg.Local.Tell(&messages.PoolRejoined{})
 	}
 	if !a.absence.suspected || a.reconnecting {
 		return

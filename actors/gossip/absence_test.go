@@ -188,6 +188,24 @@ func TestAbsence(t *testing.T) {
 	}
 }
 
+// The server has restarted, and hears of the previous process's leave only after the new one has registered its services.
+func TestLateLeaveCausesASync(t *testing.T) {
+	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+		a, c := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[1], "c", "node", at[0]))
+		time.Sleep(3 * time.Second)
+		c.rejoins.Store(0)
+		dead := encode(5, &struct { // memberlist's deadMsg
+			Incarnation uint32
+			Node, From  string
+		}{9, "c", "c"})
+		at[0].receive(dead, at[1].addr())
+		time.Sleep(3 * time.Second)
+		if synctest.Wait(); c.rejoins.Load() == 0 || a.status("c") != messages.MemberAlive {
+			t.Errorf("the agent is %s, and has requested %d syncs", a.status("c"), c.rejoins.Load())
+		}
+	})
+}
+
 func TestRegistrableOnceFormerNameFails(t *testing.T) {
 	tags := map[string]string{"role": "consul", "id": "1"}
 	self := messages.Member{Name: "new", Tags: tags, Status: messages.MemberAlive}

@@ -83,7 +83,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	if err != nil {
 		return nil, err
 	}
-	logger := log.New(&rateLimitedLog{limiter: newLogLimiter(), out: p.cfg.LogOutput, reject: lib.reject, managedKeys: lib.managedKeys}, "", 0)
+	logger := log.New(&rateLimitedLog{limiter: newLogLimiter(), out: p.cfg.LogOutput, reject: lib.reject, refutedLeave: &lib.presence.refutedLeave, managedKeys: lib.managedKeys}, "", 0)
 	file := newKeyringFile(stored, lib.keys, logger)
 	tr, err := listen(p, logger, lib.newLimiter(p.cfg, logger))
 	if err != nil {
@@ -288,6 +288,8 @@ type rateLimitedLog struct {
 	out     io.Writer
 	reject  func(rejection)
 
+	refutedLeave *atomic.Bool // see presenceDelegate; optional
+
 	managedKeys bool
 }
 
@@ -296,6 +298,9 @@ func (l *rateLimitedLog) Write(line []byte) (int, error) {
 	text := strings.TrimRight(string(line), "\n")
 	if l.managedKeys && strings.HasSuffix(text, "(encryption not enabled)") { // see hideKeys
 		text = "[WARN] serf: rejected a member's keyring query, because the servers manage the gossip keys"
+	}
+	if l.refutedLeave != nil && strings.HasPrefix(text, "[WARN] memberlist: Refuting a dead message") {
+		l.refutedLeave.Store(true)
 	}
 	if r, ok := rejectionIn(text); ok {
 		l.reject(r)

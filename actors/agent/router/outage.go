@@ -3,6 +3,7 @@ package router
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -12,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/statusrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // maxCurrentAge is the age up to which the catalog counts as current. It is longer than an ordinary election.
@@ -51,6 +53,11 @@ func (a *routerActor) updateOutage() {
 	if a.lastPool = pool; pool == nil {
 		return
 	}
+	if o.leaderless {
+		o.addMachines(pool, a.unseenNodes(), a.hasCatalog())
+	} else {
+		a.scanned = 0
+	}
 	o.update(pool, a.isCurrent(), now)
 	var set omitted.Set // the machines are tracked anyway, because gossip may have reaped them when the setting changes back
 	if !a.persistent.dns.DisableGossipHealth && len(o.machines) > 0 {
@@ -60,6 +67,23 @@ func (a *routerActor) updateOutage() {
 	if old := a.cfg.Omitted.Load(); old == nil || !set.Equal(*old) {
 		a.cfg.Omitted.Publish(&set)
 	}
+}
+
+// unseenNodes returns the catalog's nodes whose agents count as alive, unless this outage has seen that catalog already.
+func (a *routerActor) unseenNodes() (alive []*wire.Node) {
+	view := a.cfg.Catalog()
+	if view == nil || view.LastIndex() == a.scanned {
+		return nil
+	}
+	a.scanned = view.LastIndex()
+	_, nodes := view.Nodes(nil, nil)
+	for _, n := range nodes {
+		_, checks := view.NodeChecks(nil, n.Node)
+		if slices.ContainsFunc(checks, func(c *wire.HealthCheck) bool { return c.CheckID == wire.SerfCheckID && c.Status == wire.HealthPassing }) {
+			alive = append(alive, n)
+		}
+	}
+	return alive
 }
 
 func (a *routerActor) pingMachines(pool *messages.PoolView, now time.Time) {

@@ -20,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/healthtag"
 	"github.com/actor-consul/consul/actors/lib/omitted"
+	store "github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
@@ -29,7 +30,7 @@ import (
 // or tags, such as "name=x at=7".
 func node(n int, changes string) messages.Member {
 	m := messages.Member{Name: fmt.Sprint("n", n), Addr: nodeAddr(n), Port: 8301, Status: messages.MemberAlive,
-		Tags: map[string]string{"id": fmt.Sprint("id-", n), messages.ClusterTag: "A"}}
+		Tags: map[string]string{"id": fmt.Sprintf("aaaaaaaa-0000-0000-0000-%012d", n), messages.ClusterTag: "A"}}
 	for change := range strings.FieldsSeq(changes) {
 		switch key, value, _ := strings.Cut(change, "="); key {
 		case "name":
@@ -79,13 +80,34 @@ func inSite(t *testing.T, members []messages.Member, test func(*site)) {
 		}).Address(s.sys)
 		core, logs := observer.New(zap.InfoLevel)
 		s.cfg.Logger, s.logs = zap.New(core), logs
+		catalog := store.NewStore()
+		s.cfg.Catalog, s.cfg.Age = catalog.View, func() time.Duration { return time.Hour }
+		register(t, catalog, append([]messages.Member{node(1, "")}, members...))
 		s.gossip(members...)
 		s.respond(members...)
 		s.produce = New(s.cfg)
 		s.router = actortest.Spawn(t, s.sys, s.produce, Name)
-		pass(2 * recentTime)
+		pass(2 * time.Second)
 		test(s)
 	})
+}
+
+// register gives each live member a node with an instance of "web".
+func register(t *testing.T, catalog *store.Store, members []messages.Member) {
+	err := catalog.Update(1, time.Now(), func(tx *store.Tx) (err error) {
+		for _, m := range members {
+			if m.Status == messages.MemberAlive {
+				err = errors.Join(err, tx.EnsureRegistration(&wire.RegisterRequest{
+					ID: m.Tags["id"], Node: m.Name, Address: m.Addr.String(), Service: &wire.NodeService{ID: "web", Service: "web"},
+					Check: &wire.HealthCheck{Node: m.Name, CheckID: wire.SerfCheckID, Status: wire.HealthPassing},
+				}))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func (s *site) locked(do func()) {
@@ -136,7 +158,7 @@ func (s *site) readPool(at netip.AddrPort) (members []messages.Member, err error
 
 // omits reports whether DNS omits the instance on n2, whose address in the catalog is 10.0.0.2.
 func (s *site) omits() bool {
-	inst := &wire.CheckServiceNode{Node: &wire.Node{ID: "ID-2", Address: "10.0.0.2"}, Service: &wire.NodeService{ID: "web"}}
+	inst := &wire.CheckServiceNode{Node: &wire.Node{ID: strings.ToUpper(node(2, "").Tags["id"]), Address: "10.0.0.2"}, Service: &wire.NodeService{ID: "web"}}
 	return s.cfg.Omitted.Load().Omits(inst, omitted.Rule{})
 }
 
@@ -207,10 +229,12 @@ func TestStatusAloneOmitsNothing(t *testing.T) {
 		"TCP_blocked":    {[]messages.Member{node(2, "failed")}, func(s *site) { s.pools[nodeAddr(2)] = nil }, false},
 		"cut_off":        {[]messages.Member{node(2, "failed")}, func(s *site) { clear(s.pools) }, false},
 		"former_name":    {[]messages.Member{node(2, "failed"), node(2, "name=a left")}, func(s *site) { clear(s.pools) }, false},
+		"unlisted":       {nil, func(*site) {}, false},
 		"new_name":       {[]messages.Member{node(2, "left"), node(2, "name=z")}, func(*site) {}, false},
 		"new_node_ID":    {[]messages.Member{node(2, "id=id-9")}, func(*site) {}, false},
 
 		"last_peer_leaves":    {[]messages.Member{node(2, "left")}, func(s *site) { clear(s.pools) }, true},
+		"never_listed":        {nil, func(s *site) { delete(s.pools, nodeAddr(2)) }, true},
 		"moved_unnoticed":     {[]messages.Member{node(2, "at=7")}, func(s *site) { delete(s.pools, nodeAddr(2)) }, true},
 		"new_node_ID_failing": {[]messages.Member{node(2, "id=id-9 health="+healthtag.AllCritical)}, func(*site) {}, true},
 	} {
@@ -229,6 +253,22 @@ func TestStatusAloneOmitsNothing(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Without a replica, the agent cannot tell whether a member has left before the outage.
+func TestLeaveWithoutCatalog(t *testing.T) {
+	inSite(t, []messages.Member{node(2, "left")}, func(s *site) {
+		actortest.Stop(s.t, s.sys, s.router.PID())
+		s.cfg.Catalog = func() *store.View { return nil }
+		s.router = actortest.Spawn(s.t, s.sys, New(s.cfg), Name)
+		s.respond()
+		s.setLeader(false)
+		s.expect(true)
+		s.respond(node(2, ""))
+		if s.expect(false); len(s.rejoins) > 0 {
+			s.t.Errorf("the agent has joined %v", s.rejoins)
+		}
+	})
 }
 
 func TestRetiredAgentIsNotRejoined(t *testing.T) {

@@ -129,6 +129,7 @@ type routerActor struct {
 	persistent       *persistentState
 	lastPool         *messages.PoolView // of the last update of the outage
 	pinging, reading bool               // a machinesPinged or poolRead will arrive
+	scanned          uint64             // the index of the catalog whose nodes the outage has
 	counted          int                // omitted instances
 	countedFor       countedFor
 }

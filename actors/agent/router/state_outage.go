@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/omitted"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // The rules for DNS without a leader. A member's status is a reason to ping its machine, and never a reason to omit it.
@@ -19,8 +21,6 @@ const (
 	catchUpTime = time.Minute
 	// newsTime is how long a new leader or a write may take to reach all servers.
 	newsTime = 2 * time.Second
-	// recentTime is the interval of outage.recent. It is longer than an agent takes to notice that it has lost the leader.
-	recentTime = 30 * time.Second
 )
 
 // machine is what this agent knows about a node at one address.
@@ -32,6 +32,7 @@ type machine struct {
 
 	gone     bool // its agent does not respond, or has reported its own leave
 	replaced bool // a different machine, or another cluster's agent, responds at its address
+	retired  bool // it may have left before the outage, so it is not rejoined
 	tag      string
 	earlier  []earlierTag // they still apply
 
@@ -75,10 +76,6 @@ type outage struct {
 	checked    time.Time // when the latest check began that found no leader, or else the first one that found one
 	machines   map[omitted.Machine]*machine
 	nextTurn   time.Time
-
-	// recent has two views from before the outage. The catalog may still have their members, and at their addresses.
-	recent   [2]*messages.PoolView
-	recentAt time.Time
 }
 
 func (o *outage) leaderChecked(found bool, began time.Time) {
@@ -89,12 +86,6 @@ func (o *outage) leaderChecked(found bool, began time.Time) {
 
 // update applies the members' states. With a leader, it only removes reports. current means that this agent's catalog is up to date.
 func (o *outage) update(pool *messages.PoolView, current bool, now time.Time) {
-	switch {
-	case o.leaderless:
-		o.addMachines(pool)
-	case now.Sub(o.recentAt) >= recentTime:
-		o.recent, o.recentAt = [2]*messages.PoolView{pool, o.recent[0]}, now
-	}
 	if len(o.machines) == 0 || !o.leaderless && now.Sub(o.checked) >= catchUpTime {
 		o.machines = nil
 		return
@@ -124,20 +115,32 @@ func (o *outage) update(pool *messages.PoolView, current bool, now time.Time) {
 	}
 }
 
-// addMachines skips the members that left long before the outage, because the catalog no longer has them.
-func (o *outage) addMachines(pool *messages.PoolView) {
-	if o.machines == nil {
-		o.machines = map[omitted.Machine]*machine{}
-	}
-	for _, view := range []*messages.PoolView{pool, o.recent[0], o.recent[1]} {
-		for i := 0; view != nil && i < len(view.Members); i++ {
-			m := view.Members[i]
-			if key := machineOf(m); key.NodeID != "" && m.Status != messages.MemberLeft && o.machines[key] == nil {
-				o.machines[key] = &machine{Machine: key, name: m.Name, port: m.Port}
-			}
+// addMachines tracks the pool's members, and the agents' nodes in the catalog. The catalog also has the machines that have moved, were
+// reaped, or died before this agent started. A member that has left is retired, unless the catalog still has it.
+func (o *outage) addMachines(pool *messages.PoolView, nodes []*wire.Node, hasCatalog bool) {
+	add := func(m *machine) {
+		if o.machines == nil {
+			o.machines = map[omitted.Machine]*machine{}
+		}
+		if m.NodeID != "" && m.Addr.IsValid() && o.machines[m.Machine] == nil {
+			o.machines[m.Machine] = m
 		}
 	}
-	o.recent, o.recentAt = [2]*messages.PoolView{}, time.Time{}
+	for _, m := range pool.Members {
+		if m.Status != messages.MemberLeft {
+			add(&machine{Machine: machineOf(m), name: m.Name, port: m.Port})
+		}
+	}
+	self, _ := pool.Member(pool.Local)
+	for _, n := range nodes {
+		m, _ := pool.Member(n.Node)
+		add(&machine{Machine: omitted.MachineOf(n), name: n.Node, port: cmp.Or(m.Port, self.Port)})
+	}
+	for _, m := range pool.Members {
+		if m.Status == messages.MemberLeft && !hasCatalog { // the servers' responses may have it
+			add(&machine{Machine: machineOf(m), name: m.Name, port: m.Port, retired: true})
+		}
+	}
 }
 
 // settled returns the time up to which this agent's catalog has every write: there was no leader then, or the catalog is up to date.

@@ -111,7 +111,7 @@ func (o *outage) identified(m *machine, members []messages.Member, cluster strin
 		return false
 	}
 	m.runs(agent, o.leaderless, now)
-	return !isServer && (sameNode || hasCluster)
+	return !isServer && !m.retired && (sameNode || hasCluster)
 }
 
 func isLiveServer(m messages.Member) bool {

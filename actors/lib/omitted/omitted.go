@@ -20,6 +20,12 @@ type Machine struct {
 	Addr   netip.Addr
 }
 
+// MachineOf returns a node's machine. Its address is zero if the node has a host name, which an agent's node never has.
+func MachineOf(n *wire.Node) Machine {
+	addr, _ := netip.ParseAddr(n.Address)
+	return Machine{identity.Fold(n.ID), addr.Unmap()}
+}
+
 // Report says why a machine's instances may be less healthy than in the catalog.
 type Report struct {
 	Gone messages.MemberStatus // failed or left if the machine's agent does not respond, and otherwise empty
@@ -57,8 +63,7 @@ func (r Rule) omits(report Report, serviceID string) bool {
 
 // Omits reports whether a lookup with a rule omits an instance of this datacenter.
 func (s Set) Omits(inst *wire.CheckServiceNode, rule Rule) bool {
-	addr, _ := netip.ParseAddr(inst.Node.Address) // no report has the zero address
-	report, ok := s[Machine{identity.Fold(inst.Node.ID), addr.Unmap()}]
+	report, ok := s[MachineOf(inst.Node)]
 	return ok && inst.Node.PeerName == "" && rule.omits(report, inst.Service.ID)
 }
 

@@ -161,10 +161,10 @@ func (c *Cluster) reaches(a, b *Node) bool {
 	return a.Works() && b.Works() && c.linked(story.BlockGossip, a, b)
 }
 
-// adrift reports whether a client agent has no contact with the pool: it reaches no server, it has no peers, and neither gossip nor the
-// catalog has its address.
+// adrift reports whether a client agent has no contact with the pool: it reaches no server, it has no peers, and the catalog has no
+// healthy instance at its address. An agent that has left before the outage may be retired, so the pool must not pull it back.
 func (c *Cluster) adrift(n *Node) bool {
-	unknown := n.instance.moved || c.Shape.Reaping && n.instance.healthy != Included
+	unknown := n.instance.moved || n.instance.healthy != Included
 	return unknown && n.instance.lacksPeers && !c.has(func(s *Node) bool { return !s.Name.IsClient() && c.reaches(n, s) })
 }
 
