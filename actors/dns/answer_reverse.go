@@ -78,7 +78,7 @@ func (z *zone) atAddress(q *query, addr netip.Addr) (node, service string, err e
 	if node := q.view.NodeByAddress(q.deps.watch, addr); node != nil && q.allows(acl.NodeRead(node.Node)) {
 		return node.Node, "", nil
 	}
-	if svc := q.view.ServiceByAddress(q.deps.watch, addr); svc != nil && q.allows(acl.ServiceRead(svc.Service)) {
+	if svc, on := q.view.ServiceByAddress(q.deps.watch, addr); svc != nil && q.allows(acl.ServiceRead(svc.Service)) && q.allows(acl.NodeRead(on)) {
 		return "", svc.Service, nil
 	}
 	return "", "", nil

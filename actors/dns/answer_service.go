@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/omitted"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -120,6 +121,8 @@ func (z *zone) records(q *query, instances []*wire.CheckServiceNode, weights []u
 func (localCatalog) instances(q *query, l lookup) wire.CheckServiceNodes {
 	var found wire.CheckServiceNodes
 	switch {
+	case !q.allows(acl.ServiceRead(l.name)) && (l.kind == kindConnect || l.kind == kindIngress || l.kind == kindAPIGateway):
+		// The instances have the names of the proxies and gateways.
 	case l.kind == kindConnect:
 		_, found = q.view.CheckConnectServiceNodes(q.deps.watch, l.name)
 	case l.kind == kindIngress:

@@ -94,3 +94,23 @@ func TestQueriesThatNeedNoToken(t *testing.T) {
 		}
 	}
 }
+
+func TestHiddenNamesHaveNoOtherLookup(t *testing.T) {
+	const readAll = `node_prefix "" { policy = "read" } service_prefix "" { policy = "read" } `
+	for rules, want := range map[string][2]int{ // the records for the sidecar, and for the instance's address
+		``:                                    {1, 1},
+		`service "vault" { policy = "deny" }`: {0, 0},
+		`node "a" { policy = "deny" }`:        {0, 0},
+	} {
+		rights := acl.Compile([]acl.NamedPolicy{{Policy: acl.ParseStored(readAll + rules)}}, acl.Options{})
+		service, sidecar := node("a", "10.0.0.1"), node("a", "10.0.0.1")
+		service.Service = &wire.NodeService{ID: "vault", Service: "vault", Address: "10.0.0.9"}
+		sidecar.Service = &wire.NodeService{ID: "proxy", Service: "proxy", Kind: wire.ServiceKindConnectProxy, Port: 21000}
+		sidecar.Service.Proxy.DestinationServiceName = "vault"
+		s := newFixture(t, func(cfg *Config) { cfg.Rights = func() acl.Rights { return rights } }).put(t, service, sidecar).open(t)
+		connect, reverse := s.ask(t, askOptions{}, "vault.connect.consul", "A"), s.ask(t, askOptions{}, "9.0.0.10.in-addr.arpa", "PTR")
+		if got := [2]int{len(connect.Answer), len(reverse.Answer)}; got != want {
+			t.Errorf("with %q: %v records, want %v", rules, got, want)
+		}
+	}
+}

@@ -9,7 +9,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// NodeByAddress returns the node whose address is addr, or nil. Different spellings of an
+// NodeByAddress returns the node whose address is addr, or nil, and its node. Different spellings of an
 // address are equal. If several nodes match, it returns the first by name. It does not
 // search tagged addresses.
 func (q *Queries) NodeByAddress(ws memdb.WatchSet, addr netip.Addr) *wire.Node {
@@ -21,13 +21,13 @@ func (q *Queries) NodeByAddress(ws memdb.WatchSet, addr netip.Addr) *wire.Node {
 // ServiceByAddress returns the service whose own address is addr, or nil. Different
 // spellings of an address are equal. If several services match, it returns the first by
 // node and ID. It does not search tagged addresses.
-func (q *Queries) ServiceByAddress(ws memdb.WatchSet, addr netip.Addr) *wire.NodeService {
+func (q *Queries) ServiceByAddress(ws memdb.WatchSet, addr netip.Addr) (service *wire.NodeService, node string) {
 	ch, row := firstWatch[nodeService](q.tx, tableServices, byAddress, canonical(addr))
 	watch(ws, ch)
 	if row == nil {
-		return nil
+		return nil, ""
 	}
-	return row.Service
+	return row.Service, q.storedNodeName(row.Node)
 }
 
 // HasNodeWithSuffix reports whether a node has a name that ends in a dot followed by

@@ -52,7 +52,7 @@ func TestLookupByAddress(t *testing.T) {
 			if n := s.View().NodeByAddress(nil, addr); n != nil {
 				node = n.Node
 			}
-			if svc := s.View().ServiceByAddress(nil, addr); svc != nil {
+			if svc, _ := s.View().ServiceByAddress(nil, addr); svc != nil {
 				service = svc.Service
 			}
 			if node != tc.node || service != tc.service {
