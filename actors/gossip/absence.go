@@ -71,7 +71,7 @@ func (a *gossipActor) checkAbsence() {
 	a.diagnose()
 	a.sweepIfSlowed()
 	a.rejoinServer()
-	a.dropStranger(members)
+	a.dropForeignMember(members)
 	a.followInvitation()
 	probed, dialed, udpBlocked := lib.presence.probed.Swap(false), lib.presence.dialed.Swap(false), a.diagnosis.cause == condition.UDPBlocked
 	a.absence.observe(probed || udpBlocked && dialed, silenceLimit(len(members), lib.config.ProbeInterval), time.Now())

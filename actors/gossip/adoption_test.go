@@ -26,7 +26,7 @@ func restartOn(t *testing.T, on *memTransport, cfg Config) *agent {
 
 // A dead machine of the cluster A is rebuilt for B with its name and address, and then A's server is away.
 func TestReusedAddressMovesNoClient(t *testing.T) {
-	for _, how := range []string{"reconnect", "rejoin", "saved_peer", "inbound", "no_server_at_all", "before_the_failure", "as_a_server"} {
+	for _, how := range []string{"reconnect", "rejoin", "saved_peer", "inbound", "no_server_at_all", "before_the_failure", "as_a_server", "as_an_empty_server"} {
 		t.Run(how, func(t *testing.T) {
 			inVirtualTime(t, 5, func(t *testing.T, at []*memTransport) {
 				a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
@@ -59,6 +59,15 @@ func TestReusedAddressMovesNoClient(t *testing.T) {
 					c = restartOn(t, at[3], cfg)
 				case "rejoin":
 					c.actor.Tell(&messages.JoinPool{Addresses: []string{x.address()}, Automatic: true})
+				case "as_an_empty_server":
+					x.kill(t)
+					time.Sleep(time.Minute)
+					x = restartOn(t, at[2], serverOn(at[2], "x", ""))
+					c.actor.Tell(&messages.JoinPool{Addresses: []string{x.address()}, Automatic: true})
+					time.Sleep(time.Minute)
+					wantPool(t, c, "A", "c d")
+					x.join(t, b)
+					setCluster(x, "B")
 				case "inbound":
 					x.actor.Tell(&messages.JoinPool{Addresses: []string{c.address()}, Automatic: true})
 				}
@@ -129,7 +138,7 @@ func TestOnlyToldClientsMove(t *testing.T) {
 
 // A join between two running clusters fails, and must not take effect in the next outage either.
 func TestRejectedJoinInvitesNoClient(t *testing.T) {
-	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
 		a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
 		c := start(t, configOn(at[2], "c", "node", at[0]))
 		time.Sleep(5 * time.Second)
@@ -141,6 +150,71 @@ func TestRejectedJoinInvitesNoClient(t *testing.T) {
 		a.kill(t)
 		time.Sleep(2 * time.Minute)
 		wantPool(t, c, "A", "c")
+
+		d := start(t, configOn(at[3], "d", "node", at[1]))
+		time.Sleep(5 * time.Second)
+		if _, err := do(t, d, &messages.JoinPool{Addresses: []string{c.address()}}); !isForeign(err) {
+			t.Errorf("a client agent's join: err = %v", err)
+		}
+		time.Sleep(time.Minute)
+		wantPool(t, c, "A", "c")
+	})
+}
+
+// The agent was started with the address of another client agent, which the cluster B has reused since.
+func TestStartJoinOfAPeerMovesNoClient(t *testing.T) {
+	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+		a, peer := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[1], "peer", "node", at[0]))
+		time.Sleep(time.Second)
+		cfg := configOn(at[2], "c", "node")
+		cfg.Join = []string{peer.address()}
+		c := start(t, cfg)
+		time.Sleep(5 * time.Second)
+		peer.kill(t)
+		time.Sleep(time.Minute)
+		restartOn(t, at[1], serverOn(at[1], "b", "B"))
+		a.kill(t)
+		time.Sleep(2 * time.Minute)
+		wantPool(t, c, "A", "c")
+	})
+}
+
+// A new client agent meets the pool A during its outage, and then another cluster.
+func TestNewClientTakesItsPeersCluster(t *testing.T) {
+	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+		a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
+		c := start(t, configOn(at[2], "c", "node", at[0]))
+		time.Sleep(5 * time.Second)
+		a.kill(t)
+		time.Sleep(time.Minute)
+		d := start(t, configOn(at[3], "d", "node"))
+		d.join(t, c)
+		if _, err := do(t, d, &messages.JoinPool{Addresses: []string{b.address()}, Automatic: true}); !isForeign(err) {
+			t.Errorf("err = %v", err)
+		}
+		time.Sleep(time.Minute)
+		wantPool(t, d, "A", "c d")
+	})
+}
+
+// The cluster goes back to Consul, and migrates again. It never stops, but ends up with a new ID.
+func TestClientFollowsItsServersNewID(t *testing.T) {
+	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+		server, c := start(t, serverOn(at[0], "first", "A")), start(t, configOn(at[3], "c", "node"))
+		c.join(t, server)
+		for i, name := range []string{"consul", "second"} {
+			next := start(t, serverOn(at[i+1], name, "", at[i]))
+			time.Sleep(5 * time.Second)
+			server.leave(t)
+			server.kill(t)
+			server = next
+			time.Sleep(time.Minute)
+		}
+		setCluster(server, "B")
+		time.Sleep(time.Second)
+		wantPool(t, c, "B", "c second")
+		time.Sleep(2 * time.Minute)
+		wantPool(t, server, "B", "c second")
 	})
 }
 

@@ -375,10 +375,10 @@ func (b *bridge) join(lib *library, j joinAttempt) {
 func (l *library) isPremature(d *dispute) (premature bool, orphans []messages.Member) {
 	pause := time.After(l.config.ProbeTimeout) // the join repeats without a delay of its own
 	ours, theirs := !isServer(l.self) && l.allSilent(d.ours), l.allSilent(liveServers(d.theirs))
-	if ours == theirs {
+	if ours == theirs || theirs && !isServer(l.self) && len(liveServers(d.theirs)) == 0 { // only a server invites
 		return false, nil
 	}
-	if <-pause; theirs {
+	if <-pause; theirs && isServer(l.self) {
 		return true, d.theirs
 	}
 	return true, nil

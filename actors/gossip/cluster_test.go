@@ -22,6 +22,7 @@ import (
 // serverOn returns the configuration of a server with a cluster ID, which may be empty.
 func serverOn(on network, name, cluster string, retryJoin ...*memTransport) Config {
 	cfg := configOn(on, name, "consul", retryJoin...)
+	cfg.Tags[messages.OwnTag] = "1"
 	if cluster != "" {
 		cfg.Tags[messages.ClusterTag] = cluster
 	}
@@ -393,10 +394,8 @@ func TestRestartedClientKeepsTheSmallerClusterOfAMergedPool(t *testing.T) {
 // The new cluster gets its ID while gossip still lists the old server as alive.
 func TestClientAdoptsRebuiltServers(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
-		at[1].down.Store(true)
-		a, c := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[2], "c", "node", at[0], at[1]))
+		a, c := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[2], "c", "node", at[0]))
 		time.Sleep(time.Second)
-		at[1].down.Store(false)
 		b := start(t, serverOn(at[1], "b", "", at[2]))
 		time.Sleep(time.Minute)
 		a.kill(t)

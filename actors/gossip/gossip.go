@@ -104,6 +104,7 @@ type sharedState struct {
 	leaving    bool // the agent is leaving the pool or has left it; no instance joins it again
 	announced  announcedMembers
 	invitation invitation
+	newServers newServers
 
 	deregistrations deregistrations
 }
@@ -111,7 +112,7 @@ type sharedState struct {
 // New returns the producer of a gossip actor.
 func New(cfg Config) actor.Producer {
 	cfg = cfg.withDefaults()
-	s := &sharedState{tags: cfg.withStoredCluster(cfg.Tags), announced: announcedMembers{}, retryJoin: cfg.RetryJoin}
+	s := &sharedState{tags: cfg.withStoredCluster(cfg.Tags), announced: announcedMembers{}, newServers: newServers{}, retryJoin: cfg.RetryJoin}
 	s.join.configured = newRetryPlan(cfg.RetryInterval, cfg.RetryMax)
 	return func() actor.Actor {
 		return &gossipActor{
@@ -158,7 +159,7 @@ type gossipActor struct {
 	searchError    string                          // of the search for missing servers; logged once
 	absence        absence
 	sweeps         sweeps
-	rival          string // see searchIfRebuilt
+	rivals         []string // see searchIfRebuilt
 	serverRejoin   serverRejoin
 	diagnosis      diagnosis
 	reconnecting   bool // a reconnectTried will arrive
@@ -240,7 +241,7 @@ func (a *gossipActor) handle(ctx actor.Context, msg any) {
 }
 
 // handleBridge dispatches the messages of the bridge.
-func (a *gossipActor) handleBridge(ctx actor.Context, msg any) { //nolint:funlen // a table
+func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 	switch msg := msg.(type) {
 	case *opened:
 		a.opened(ctx, msg.lib)

@@ -17,15 +17,15 @@ import (
 const (
 	// invitationMsg is the type byte of an invitationMessage. Serf does not use it.
 	invitationMsg = 200
-	// invitationRetry is the delay between two joins of an invitation's addresses.
+	// invitationRetry is the delay between two joins of an invitation's address.
 	invitationRetry = 5 * time.Second
 )
 
 type invitationMessage struct{ Address string }
 
-// invitation holds the addresses of an operator's recent join. After expires, it lasts only while new servers have no cluster ID yet.
+// invitation holds the address of a server that has invited this agent.
 type invitation struct {
-	addrs        []string
+	address      string
 	due, expires time.Time
 }
 
@@ -53,10 +53,10 @@ func (d *invitationDelegate) NotifyMsg(buf []byte) {
 	}
 }
 
-// invite sends this agent's address to the client agents that have a different cluster.
-func (a *gossipActor) invite(members []messages.Member) {
-	own, list, msg := clusterOf(a.self()), a.lib.serf.Memberlist(), encode(invitationMsg, &invitationMessage{address(a.lib.self)})
-	clients := slices.DeleteFunc(othersAlive(members, a.cfg.NodeName), func(m messages.Member) bool {
+// invite sends this agent's address to the client agents whose cluster differs from its own. It does not block.
+func (l *library) invite(members []messages.Member, own string) {
+	list, msg := l.serf.Memberlist(), encode(invitationMsg, &invitationMessage{address(l.self)})
+	clients := slices.DeleteFunc(othersAlive(members, l.self.Name), func(m messages.Member) bool {
 		return isServer(m) || clusterOf(m) == "" || clusterOf(m) == own
 	})
 	for share := range slices.Chunk(clients, 1+len(clients)/maxPoolReads) {
@@ -68,38 +68,26 @@ func (a *gossipActor) invite(members []messages.Member) {
 	}
 }
 
-// expectClusterID follows up on an operator's join of servers that have no cluster ID yet. They will create a new one if they were rebuilt.
-func (a *gossipActor) expectClusterID(addrs []string) {
-	members := a.cfg.View.Load().Members
-	switch {
-	case len(clustersOf(liveServers(members))) > 0:
-	case isServer(a.lib.self):
-		a.invite(members)
-	default:
-		a.acceptInvitation(addrs)
+// inviteIfEmpty follows up on an operator's join. An empty server rejects no pool, but client agents without servers ignore it.
+func (a *gossipActor) inviteIfEmpty() {
+	lib, members := a.lib, a.cfg.View.Load().Members
+	if isServer(lib.self) && clusterOf(a.self()) == "" {
+		go func() {
+			if lib.allSilent(slices.DeleteFunc(liveServers(members), func(m messages.Member) bool { return clusterOf(m) == "" })) {
+				lib.invite(members, "")
+			}
+		}()
 	}
-}
-
-func (a *gossipActor) acceptInvitation(addrs []string) {
-	now := time.Now()
-	a.shared.invitation = invitation{addrs, now.Add(rand.N(a.searchSpread() + 1)), now.Add(failureWait)}
 }
 
 // followInvitation runs once per probe interval.
 func (a *gossipActor) followInvitation() {
-	if len(a.lib.invitations.received) > 0 {
-		a.acceptInvitation([]string{<-a.lib.invitations.received})
-	}
 	invited, now := &a.shared.invitation, time.Now()
-	if len(invited.addrs) == 0 || now.Before(invited.due) {
-		return
+	if len(a.lib.invitations.received) > 0 {
+		*invited = invitation{<-a.lib.invitations.received, now.Add(rand.N(a.searchSpread() + 1)), now.Add(failureWait)}
 	}
-	servers := liveServers(a.cfg.View.Load().Members)
-	if a.clientCluster() != "" && a.lacksServers() {
+	if now.Before(invited.expires) && !now.Before(invited.due) && a.clientCluster() != "" && a.lacksServers() {
 		invited.due = now.Add(invitationRetry)
-		a.contact(invitedJoin, invited.addrs)
-	}
-	if now.After(invited.expires) && (len(servers) == 0 || len(clustersOf(servers)) > 0) {
-		*invited = invitation{}
+		a.contact(invitedJoin, []string{invited.address})
 	}
 }

@@ -51,10 +51,11 @@ type joinDelegate struct {
 	refusals atomic.Int64 // pools that this agent cannot be in, and members that cannot be in its pool
 
 	adopted  atomic.Pointer[adoption]
-	disputed atomic.Pointer[dispute]         // the last rejection of another cluster
-	moved    atomic.Pointer[messages.Member] // a live member that was announced with another cluster's ID
-	rival    atomic.Pointer[string]          // the last other cluster whose servers were met
-	reject   func(rejection)                 // reports a member of another cluster
+	disputed atomic.Pointer[dispute]           // the last rejection of another cluster
+	moved    atomic.Pointer[messages.Member]   // a live member that was announced with another cluster's ID
+	rival    atomic.Pointer[string]            // the name of the last server that was rejected
+	listed   atomic.Pointer[[]messages.Member] // the servers at the addresses of a running attempt that may move this agent
+	reject   func(rejection)                   // reports a server of another cluster
 
 	allSilent func([]messages.Member) bool // blocks
 
@@ -161,17 +162,20 @@ func (d *joinDelegate) NotifyAlive(n *memberlist.Node) error {
 		return err
 	}
 	known := d.holders.Load()
-	if !known.excludes(m, d.adopted.Load().extend(known.own())) {
+	if !known.excludes(m, d.adopted.Load().extend(known.own())) && !known.isUnexpected(m, d.listed.Load()) {
 		return d.admit(nil, n)
+	}
+	if isServer(m) {
+		d.rival.Store(new(m.Name))
 	}
 	if holder, live := known.names[m.Name]; live && sameAddress(holder, m) {
 		d.moved.Store(&holder)
 	}
-	return errStranger
+	return errExcluded
 }
 
-// errStranger is not reported, because such announcements are normal while client agents move to rebuilt servers.
-var errStranger = errors.New("it " + foreignText)
+// errExcluded is not reported, because such announcements are normal while client agents move to rebuilt servers.
+var errExcluded = errors.New("it does not belong to this agent's cluster")
 
 // admit checks the live nodes; memberlist will not make the others members. It records a new cluster before it returns, so that
 // of two concurrent joins only one can bring in its servers. conflict is one that the caller has found, or nil.
@@ -194,15 +198,18 @@ func (d *joinDelegate) admit(conflict error, nodes ...*memberlist.Node) error {
 		}
 	}
 	servers := liveServers(theirs)
-	if i := slices.IndexFunc(servers, func(m messages.Member) bool { return inOtherCluster(m, clusterOf(known.self)) }); i >= 0 {
-		d.rival.Store(new(clusterOf(servers[i])))
+	if len(known.servers) == 0 { // a new client agent must not link two pools in an outage
+		servers = representatives(theirs)
 	}
 	for len(theirs) > 0 {
 		last := d.adopted.Load()
 		ours := last.extend(d.holders.Load().own())
 		if foreign, err := checkCluster(ours, theirs); err != nil {
 			d.disputed.Store(&dispute{liveServers(ours), theirs})
-			d.reject(rejection{from: foreign.Addr, cause: condition.ForeignCluster, detail: err.Error()})
+			if isServer(foreign) {
+				d.rival.Store(new(foreign.Name))
+				d.reject(rejection{from: foreign.Addr, cause: condition.ForeignCluster, detail: err.Error()})
+			}
 			return err // rather than a conflict, because two clusters may use the same node names
 		}
 		if conflict != nil || len(clustersOf(slices.Concat(ours, servers))) == len(clustersOf(ours)) {

@@ -172,7 +172,7 @@ func (a *gossipActor) repeatJoin(ctx actor.Context, msg *joinAttempt) bool {
 	case msg.premature && foreign && !a.shared.leaving:
 		if !msg.invited && len(msg.orphans) > 0 {
 			msg.invited = true
-			a.invite(msg.orphans)
+			a.lib.invite(msg.orphans, clusterOf(a.self()))
 		}
 		a.beginJoin(*msg)
 		return true
@@ -216,7 +216,7 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 			a.unreached, msg.err = nil, nil // some were reached, so the answer is their number without an error
 		}
 		if msg.reached > 0 && msg.byOperator() && a.cfg.Pool == messages.LAN {
-			a.expectClusterID(msg.addrs)
+			a.inviteIfEmpty()
 		}
 		msg.req.Settle(msg.reached, msg.err)
 		a.settleSharedJoins(joinKey(msg.req), msg.reached, msg.err)

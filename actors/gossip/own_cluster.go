@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"regexp"
@@ -14,7 +15,7 @@ import (
 )
 
 // Every agent advertises its cluster's ID, and a pool rejects the members of other clusters. A server has the ID from Raft. A client
-// agent takes it from the first servers that it meets, stores it, and changes it only in moveTo.
+// agent takes it from the first pool that it meets, stores it, and changes it only in moveTo.
 
 var clusterPattern = regexp.MustCompile(`^[[:alnum:]]{1,12}$`)
 
@@ -44,20 +45,26 @@ func (a *gossipActor) clientCluster() string {
 	return clusterOf(a.self())
 }
 
-// chooseFirstCluster gives a cluster to a client agent that has none.
-func (a *gossipActor) chooseFirstCluster(members []messages.Member) {
-	if !isServer(a.lib.self) && a.clientCluster() == "" {
-		a.setCluster(largestCluster(a.lib.joinDelegate.adopted.Load().extend(newHolders(a.lib.self, members).servers)))
+// chooseCluster gives a cluster to a client agent that has none, or whose servers have just created their ID.
+func (a *gossipActor) chooseCluster(members []messages.Member) {
+	switch own := a.clientCluster(); {
+	case isServer(a.lib.self):
+	case own == "":
+		a.setCluster(largestCluster(a.lib.joinDelegate.adopted.Load().extend(representatives(members))))
+	default:
+		a.moveTo(a.shared.newServers.update(liveServers(members), own))
 	}
 }
 
-// moveTo adopts the cluster that a join list or `consul join` has led to, unless one of this agent's servers has returned meanwhile.
+// moveTo adopts a cluster, which may be empty, unless a server of this agent's current one has returned meanwhile.
 func (a *gossipActor) moveTo(cluster string) {
-	if self := a.self(); cluster != clusterOf(self) && !hasOwnServer(membersOf(a.lib.serf.Members()), self) {
-		a.log.Warn(a.cfg.logPrefix()+" no server of the cluster "+clusterOf(self)+" is alive, so this agent moves to the cluster "+cluster+
-			", to which its join address leads", logfield.ClusterID(cluster))
-		a.setCluster(cluster)
+	own := a.clientCluster()
+	if cluster == "" || cluster == own || slices.Contains(clustersOf(liveServers(membersOf(a.lib.serf.Members()))), own) {
+		return
 	}
+	a.log.Warn(fmt.Sprintf("%s no server of the cluster %s is alive; moving to the cluster %s of the servers that this agent has joined",
+		a.cfg.logPrefix(), own, cluster), logfield.ClusterID(cluster))
+	a.setCluster(cluster)
 }
 
 func (a *gossipActor) setCluster(id string) {
@@ -76,19 +83,27 @@ func (a *gossipActor) setCluster(id string) {
 	})
 }
 
-// dropStranger runs once per probe interval, and suspects a member that belongs to another cluster since it or this agent has moved. It
+// dropForeignMember runs once per probe interval. It suspects a member that now belongs to another cluster, which
 // would still respond to probes, and keep the two pools in contact. Its announcement may be an old one, so it is queried first.
-func (a *gossipActor) dropStranger(members []messages.Member) {
-	own, stranger := clusterOf(a.self()), a.lib.joinDelegate.moved.Swap(nil)
-	for i, first := 0, rand.N(len(members)); stranger == nil && i < len(members); i++ {
+func (a *gossipActor) dropForeignMember(members []messages.Member) {
+	own, foreign := clusterOf(a.self()), a.lib.joinDelegate.moved.Swap(nil)
+	for i, first := 0, rand.N(len(members)); foreign == nil && i < len(members); i++ {
 		if m := &members[(first+i)%len(members)]; m.Status == messages.MemberAlive && inOtherCluster(*m, own) && !isServer(*m) {
-			stranger = m
+			foreign = m
 		}
 	}
-	if stranger != nil {
-		a.checkMember(*stranger, func(l *library, m messages.Member) bool {
-			pool, _ := l.readPool(address(m))
-			return slices.ContainsFunc(pool, func(n messages.Member) bool { return n.Name == m.Name && inOtherCluster(n, own) })
-		})
+	if foreign == nil {
+		return
 	}
+	isNew := a.shared.newServers[foreign.Name]
+	a.checkMember(*foreign, func(l *library, m messages.Member) bool {
+		known := l.joinDelegate.holders.Load()
+		if isNew && l.allSilent(liveServers(known.own())) { // the agent will follow it when its old servers have failed
+			return false
+		}
+		pool, _ := l.readPool(address(m))
+		return slices.ContainsFunc(pool, func(n messages.Member) bool {
+			return n.Name == m.Name && (inOtherCluster(n, own) || known.isUnexpected(n, nil))
+		})
+	})
 }

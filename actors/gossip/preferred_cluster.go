@@ -30,7 +30,10 @@ var errOtherCluster = errors.New("the addresses lead only to another cluster")
 func (b *bridge) joinPreferring(lib *library, j *joinAttempt) (reached int, err error) {
 	ignoreOld, first := j.req == nil || !j.req.Replay, ""
 	if j.mayMove() && j.other == "" && !hasOwnServer(membersOf(lib.serf.Members()), j.self) {
-		first, j.other, err = b.findCluster(lib, j)
+		var listed []messages.Member
+		first, listed, err = b.findCluster(lib, j)
+		lib.joinDelegate.listed.Store(&listed)
+		defer lib.joinDelegate.listed.CompareAndSwap(&listed, nil)
 	}
 	switch {
 	case err != nil:
@@ -52,21 +55,26 @@ type poolAt struct {
 	servers []messages.Member // the live ones
 }
 
-// findCluster returns the first address that reports a live server of the agent's cluster. If none does, it returns the cluster at the
-// earliest join address that has one. It fails only if the actor stops; the join reports the addresses' errors.
-func (b *bridge) findCluster(lib *library, j *joinAttempt) (first, other string, err error) {
+// findCluster returns the first address that reports a live server of the agent's cluster. If none does, it sets j.other to the cluster at
+// the earliest join address that has one. listed has the servers that the agent may accept. It fails only if the actor stops; the join
+// reports the addresses' errors.
+func (b *bridge) findCluster(lib *library, j *joinAttempt) (first string, listed []messages.Member, err error) {
 	ctx, cancel := b.untilStop()
 	defer cancel()
-	earliest := len(j.addrs)
+	earliest, other := len(j.addrs), ""
 	for pool := range lib.readPools(ctx, slices.Concat(j.addrs, j.peers)) {
 		if slices.Contains(clustersOf(pool.servers), clusterOf(j.self)) {
-			return pool.addr, "", ctx.Err()
+			return pool.addr, pool.servers, ctx.Err()
+		}
+		if pool.index < len(j.addrs) {
+			listed = append(listed, pool.servers...)
 		}
 		if id := largestCluster(pool.servers); clusterPattern.MatchString(id) && pool.index < earliest && lib.sharesDatacenter(pool.servers) {
 			earliest, other = pool.index, id
 		}
 	}
-	return "", other, ctx.Err()
+	j.other = other
+	return "", listed, ctx.Err()
 }
 
 func (l *library) sharesDatacenter(servers []messages.Member) bool {

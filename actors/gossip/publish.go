@@ -27,7 +27,7 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 		a.bridge.prune(a.lib.serf, prune)
 	}
 	sortByName(members)
-	a.chooseFirstCluster(members)
+	a.chooseCluster(members)
 	known := newHolders(a.self(), members)
 	a.lib.joinDelegate.holders.Store(known)
 	former := a.cfg.View.Load()

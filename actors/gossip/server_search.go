@@ -36,14 +36,15 @@ func (a *gossipActor) searchSpread() time.Duration {
 	return min(time.Duration(len(a.cfg.View.Load().Members))*searchSpread, a.cfg.RetryInterval)
 }
 
-// searchIfRebuilt brings the next attempt forward when a client agent meets a new cluster, which may have replaced its own.
+// searchIfRebuilt brings the next attempt forward when a client agent first rejects a server, which may have replaced its own.
 func (a *gossipActor) searchIfRebuilt() {
-	rival := a.lib.joinDelegate.rival.Load()
-	if rival == nil || *rival == a.rival {
-		return
-	}
-	a.rival = *rival
-	if a.clientCluster() != "" && a.lacksServers() && a.stopTimer(retryJoinTimer) {
+	rival := a.lib.joinDelegate.rival.Swap(nil)
+	switch {
+	case !a.unregistrable:
+		a.rivals = nil
+	case rival == nil || slices.Contains(a.rivals, *rival) || len(a.rivals) == maxRejections || a.clientCluster() == "":
+	case a.stopTimer(retryJoinTimer):
+		a.rivals = append(a.rivals, *rival)
 		a.startTimer(retryJoinTimer, rand.N(a.searchSpread()+1))
 		a.clearRejections() // the next one is reported if the agent stays
 	}
@@ -60,19 +61,34 @@ func (a *gossipActor) searchFlag() string {
 // search starts an attempt by looking up the addresses of retry_join. Serf only retries the addresses that it knows, so it never
 // finds servers that were rebuilt elsewhere.
 func (a *gossipActor) search() {
-	configured, addrs := messages.AgentSource{Name: a.searchFlag()}, a.shared.retryJoin.Addresses
-	if a.clientCluster() != "" {
-		addrs = slices.Concat(addrs, a.cfg.Join)
-	}
+	configured := messages.AgentSource{Name: a.searchFlag()}
 	var sources []messages.AgentSource
-	for _, addr := range addrs {
+	for _, addr := range a.shared.retryJoin.Addresses {
 		configured.Find = func(context.Context) ([]string, error) { return []string{addr}, nil }
 		sources = append(sources, resolving(configured, a.lib.port))
 	}
 	for _, source := range a.shared.retryJoin.Sources {
 		sources = append(sources, resolving(source, a.lib.port))
 	}
+	if a.clientCluster() != "" {
+		sources = append(sources, serversAmong(a.cfg.Join, a.cfg.View.Load().Members, a.lib.port))
+	}
 	a.bridge.findAgents(searchJoin, sources)
+}
+
+// serversAmong returns a source of the addresses of -join that belong to known servers. The others served only the agent's start, and may
+// have been reused since.
+func serversAmong(addrs []string, members []messages.Member, defaultPort uint16) messages.AgentSource {
+	return messages.AgentSource{Find: func(ctx context.Context) (all []string, err error) {
+		for _, addr := range addrs {
+			resolved, _ := resolve(ctx, addr, defaultPort)
+			all = append(all, resolved...)
+		}
+		return slices.DeleteFunc(all, func(addr string) bool {
+			_, hostPort := cutNodeName(addr)
+			return !slices.ContainsFunc(members, func(m messages.Member) bool { return isServer(m) && address(m) == hostPort })
+		}), nil
+	}}
 }
 
 // searchFound joins the addresses that search has looked up.

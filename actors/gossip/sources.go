@@ -34,7 +34,7 @@ func (b *bridge) findAgents(reason joinReason, sources []messages.AgentSource) {
 		for _, source := range sources {
 			addrs, err := find(ctx, source)
 			found.addrs = append(found.addrs, addrs...)
-			if err != nil {
+			if err != nil && source.Name != "" { // see serversAmong
 				found.problems = append(found.problems, err.Error())
 			}
 		}

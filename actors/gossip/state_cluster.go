@@ -50,23 +50,30 @@ func checkCluster(ours, theirs []messages.Member) (foreign messages.Member, err 
 		if shared || slices.Contains(ids, clusterOf(m)) {
 			return foreign, nil
 		}
-		if clusterOf(m) != "" && (foreign.Name == "" || label(m) < label(foreign)) { // repeated attempts name the same member
+		first := foreign.Name == "" || isServer(m) && (!isServer(foreign) || m.Name < foreign.Name) // repeated attempts name the same server
+		if clusterOf(m) != "" && first {
 			foreign = m
 		}
 	}
 	if len(ids) == 0 || foreign.Name == "" {
 		return foreign, nil
 	}
-	return foreign, fmt.Errorf("%s at %s %s: its cluster ID is %s, and this agent's is %s",
-		label(foreign), address(foreign), foreignText, printable(clusterOf(foreign)), printable(ids[0]))
+	subject := "a pool without live servers"
+	if isServer(foreign) {
+		subject = fmt.Sprintf("server %q at %s", foreign.Name, address(foreign))
+	}
+	return foreign, fmt.Errorf("%s %s: its cluster ID is %s, and this agent's is %s", subject, foreignText, printable(clusterOf(foreign)), printable(ids[0]))
 }
 
-// label names a member. Servers sort first.
-func label(m messages.Member) string {
-	if isServer(m) {
-		return fmt.Sprintf("server %q", m.Name)
+// representatives returns the members that say which cluster a pool belongs to: its live servers, or without any, one client agent.
+func representatives(members []messages.Member) []messages.Member {
+	if servers := liveServers(members); len(servers) > 0 {
+		return servers
 	}
-	return fmt.Sprintf("the client agent %q", m.Name)
+	if i := slices.IndexFunc(members, func(m messages.Member) bool { return m.Status == messages.MemberAlive && clusterOf(m) != "" }); i >= 0 {
+		return []messages.Member{members[i]}
+	}
+	return nil
 }
 
 // largestCluster returns the cluster with the most servers. It returns "" while as many servers have no ID, because they may form the
@@ -99,4 +106,34 @@ func (h *holders) excludes(m messages.Member, own []messages.Member) bool {
 		_, err := checkCluster(own, []messages.Member{m})
 		return !isServer(m) && err != nil
 	}
+}
+
+// isUnexpected reports whether a client agent without servers has met an empty server, but not at a join address. That server may be
+// about to form or join another cluster. Consul's servers never have an ID, so they pass. listed may be nil.
+func (h *holders) isUnexpected(m messages.Member, listed *[]messages.Member) bool {
+	if !isServer(m) || clusterOf(m) != "" || isServer(h.self) || clusterOf(h.self) == "" {
+		return false
+	}
+	vouches := func(o messages.Member) bool { return isServer(o) && (o.Name != m.Name || clusterOf(o) == "") }
+	isListed := listed != nil && slices.ContainsFunc(*listed, func(o messages.Member) bool { return o.Name == m.Name && sameAddress(o, m) })
+	return m.Tags[messages.OwnTag] != "" && !isListed && !slices.ContainsFunc(h.own(), vouches)
+}
+
+// newServers holds the names of the live servers that a client agent has accepted while they had no cluster ID.
+type newServers map[string]bool
+
+// update returns the cluster that these servers have formed, unless a server of the agent's current cluster is alive. That happens after a
+// rebuild, and when the last Consul server has been replaced.
+func (n newServers) update(live []messages.Member, current string) (formed string) {
+	live = slices.Clone(live)
+	hasOwn := slices.Contains(clustersOf(live), current)
+	live = slices.DeleteFunc(live, func(s messages.Member) bool { return clusterOf(s) == current || clusterOf(s) != "" && !n[s.Name] })
+	clear(n)
+	for _, s := range live {
+		n[s.Name] = true
+	}
+	if hasOwn {
+		return ""
+	}
+	return largestCluster(slices.DeleteFunc(live, func(s messages.Member) bool { return clusterOf(s) == "" }))
 }

@@ -117,7 +117,8 @@ func (a *routerActor) poolRead(msg *poolRead) {
 		return
 	}
 	a.reading = false
-	rejoin := a.persistent.outage.identified(msg.machine, msg.members, a.lastPool.Cluster, time.Now())
+	self, _ := a.lastPool.Member(a.lastPool.Local)
+	rejoin := a.persistent.outage.identified(msg.machine, msg.members, self, time.Now())
 	if rejoin {
 		a.cfg.LANPool.Tell(&messages.JoinPool{Addresses: []string{msg.machine.gossipAddr().String()}, Automatic: true})
 	}

@@ -30,7 +30,7 @@ import (
 // or tags, such as "name=x at=7".
 func node(n int, changes string) messages.Member {
 	m := messages.Member{Name: fmt.Sprint("n", n), Addr: nodeAddr(n), Port: 8301, Status: messages.MemberAlive,
-		Tags: map[string]string{"id": fmt.Sprintf("aaaaaaaa-0000-0000-0000-%012d", n), messages.ClusterTag: "A"}}
+		Tags: map[string]string{"id": fmt.Sprintf("aaaaaaaa-0000-0000-0000-%012d", n), "dc": "dc1", messages.ClusterTag: "A"}}
 	for change := range strings.FieldsSeq(changes) {
 		switch key, value, _ := strings.Cut(change, "="); key {
 		case "name":
@@ -189,6 +189,7 @@ func TestMachineReturnsDuringOutage(t *testing.T) {
 		"failing":            {alone("health=" + healthtag.AllCritical), true, true},
 		"moved":              {alone("at=7"), true, false},
 		"reimaged":           {alone("id=id-9 cluster="), false, false},
+		"another_datacenter": {alone("id=id-9 cluster= dc=dc2"), true, false},
 		"another_machine":    {alone("id=id-9 name=n9"), true, false},
 		"for_a_neighbour":    {alone("id=id-9 cluster=B"), true, false},
 		"joined_a_neighbour": {alone("cluster=B"), true, false},

@@ -146,15 +146,7 @@ type (
 func (a *routerActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		a.self = mailbox.Self(ctx)
-		a.ctx, a.cancel = context.WithCancel(context.Background())
-		a.probeTimer = time.AfterFunc(retryInterval, func() { a.self.Tell(&probeDue{}) })
-		a.updateRoutes()
-		a.cfg.Routes.Publish(a.state.routes())
-		a.updateOutage()
-		a.arm(ctx)
-		a.flood(ctx)
-		ctx.Request(ctx.Parent(), &messages.Ready{})
+		a.start(ctx)
 	case *messages.MembersChanged:
 		a.updateRoutes()
 		if a.cfg.LAN.Load() != a.lastPool { // each update reads the whole pool
@@ -198,6 +190,18 @@ func (a *routerActor) Receive(ctx actor.Context) {
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
+}
+
+func (a *routerActor) start(ctx actor.Context) {
+	a.self = mailbox.Self(ctx)
+	a.ctx, a.cancel = context.WithCancel(context.Background())
+	a.probeTimer = time.AfterFunc(retryInterval, func() { a.self.Tell(&probeDue{}) })
+	a.updateRoutes()
+	a.cfg.Routes.Publish(a.state.routes())
+	a.updateOutage()
+	a.arm(ctx)
+	a.flood(ctx)
+	ctx.Request(ctx.Parent(), &messages.Ready{})
 }
 
 // updateRoutes updates the order from the pools, and publishes it if it has changed.

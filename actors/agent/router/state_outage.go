@@ -51,8 +51,8 @@ func machineOf(m messages.Member) omitted.Machine {
 
 func (m *machine) gossipAddr() netip.AddrPort { return netip.AddrPortFrom(m.Addr, m.port) }
 
-// runs records that the machine's agent is running, and advertises a tag. Like the leader, it keeps a returning agent's instances out of
-// DNS until that has confirmed its checks, and ignores an ordinary restart.
+// runs records that the machine's agent is running, and advertises a tag. As with a leader, an agent that was gone stays out of DNS
+// until it has confirmed its checks, and an ordinary restart has no effect.
 func (m *machine) runs(as messages.Member, mayAdd bool, now time.Time) {
 	tag, returns := as.Tags[healthtag.Name], m.gone
 	m.name, m.port, m.gone, m.replaced = as.Name, as.Port, false, false

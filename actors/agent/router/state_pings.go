@@ -31,7 +31,7 @@ func (o *outage) nextPings(pool *messages.PoolView, now time.Time, random func(n
 	var suspects, witnesses []*machine
 	for _, m := range o.machines {
 		switch {
-		case m.name == pool.Local && m.status == messages.MemberAlive:
+		case m.name == pool.Local && m.status == messages.MemberAlive, m.status == messages.MemberLeaving && !m.gone:
 		case m.status == messages.MemberAlive:
 			witnesses = append(witnesses, m)
 		case m.gone || o.leaderless:
@@ -85,9 +85,9 @@ func (o *outage) pinged(r pingRound, responded []bool, now time.Time) (toRead *m
 	return toRead
 }
 
-// identified applies the pool that was read at a responding machine's address, which is empty after an error. cluster is this agent's.
+// identified applies the pool that was read at a responding machine's address, which is empty after an error. self is this agent.
 // It reports whether to rejoin the machine. Servers return by themselves, unless they are retired.
-func (o *outage) identified(m *machine, members []messages.Member, cluster string, now time.Time) (rejoin bool) {
+func (o *outage) identified(m *machine, members []messages.Member, self messages.Member, now time.Time) (rejoin bool) {
 	m.read = now
 	i := slices.IndexFunc(members, func(n messages.Member) bool {
 		return n.Status == messages.MemberAlive && n.Addr == m.Addr && n.Port == m.port
@@ -104,9 +104,10 @@ func (o *outage) identified(m *machine, members []messages.Member, cluster strin
 	}
 	agent := members[i]
 	_, isServer := agent.Server()
-	theirs := agent.Tags[messages.ClusterTag]
+	cluster, theirs := self.Tags[messages.ClusterTag], agent.Tags[messages.ClusterTag]
 	sameNode, hasCluster := machineOf(agent) == m.Machine, theirs != "" && cluster != ""
-	if hasCluster && theirs != cluster || !sameNode && (agent.Name != m.name || !hasCluster && slices.ContainsFunc(members, isLiveServer)) {
+	foreign := hasCluster && theirs != cluster || agent.Tags["dc"] != self.Tags["dc"]
+	if foreign || !sameNode && (agent.Name != m.name || !hasCluster && slices.ContainsFunc(members, isLiveServer)) {
 		m.gone, m.replaced = m.gone || o.leaderless, true
 		return false
 	}
