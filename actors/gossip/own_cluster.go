@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"time"
 
 	"go.uber.org/zap"
 
@@ -95,15 +96,19 @@ func (a *gossipActor) dropForeignMember(members []messages.Member) {
 	if foreign == nil {
 		return
 	}
-	isNew := a.shared.newServers[foreign.Name]
+	isNew, grace := a.shared.newServers[foreign.Name], time.Duration(0)
+	if isServer(*foreign) && inOtherCluster(*foreign, own) {
+		grace = a.searchSpread() + invitationRetry // the agent may be about to move there
+	}
 	a.checkMember(*foreign, func(l *library, m messages.Member) bool {
+		<-time.After(grace)
 		known := l.joinDelegate.holders.Load()
 		if isNew && l.allSilent(liveServers(known.own())) { // the agent will follow it when its old servers have failed
 			return false
 		}
 		pool, _ := l.readPool(address(m))
 		return slices.ContainsFunc(pool, func(n messages.Member) bool {
-			return n.Name == m.Name && (inOtherCluster(n, own) || known.isUnexpected(n, nil))
+			return n.Name == m.Name && (inOtherCluster(n, clusterOf(known.self)) || known.isUnexpected(n, nil))
 		})
 	})
 }
