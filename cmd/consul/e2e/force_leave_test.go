@@ -51,7 +51,8 @@ func TestForceLeaveOfAFormerName(t *testing.T) {
 // Servers that restart soon after a failure learn of the dead server in the WAN pool, but not in the LAN pool.
 func TestForceLeaveOfAServerThatOnlyTheWANLists(t *testing.T) {
 	t.Parallel()
-	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 3, ServerArgs: []string{"-hcl", `gossip_wan { probe_interval = "1h" }`}})
+	// A lost connection also starts a check, after whose timeout the WAN pool would suspect the server, and no longer pass it on.
+	c := agenttest.StartCluster(t, agenttest.Spec{Servers: 3, ServerArgs: []string{"-hcl", `gossip_wan { probe_interval = "1h", probe_timeout = "30m" }`}})
 	survivors, lost := c.Servers[:2], c.Servers[2]
 	awaitInWAN := func(a *agenttest.Agent) {
 		a.Await("list the lost server in the WAN pool", func() bool {
