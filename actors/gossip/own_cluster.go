@@ -57,7 +57,7 @@ func (a *gossipActor) chooseCluster(members []messages.Member) {
 	}
 }
 
-// moveTo adopts a cluster, which may be empty, unless a server of this agent's current one has returned meanwhile.
+// moveTo adopts a cluster, unless its ID is empty, or a server of this agent's current cluster has returned meanwhile.
 func (a *gossipActor) moveTo(cluster string) {
 	own := a.clientCluster()
 	if cluster == "" || cluster == own || slices.Contains(clustersOf(liveServers(membersOf(a.lib.serf.Members()))), own) {

@@ -60,7 +60,7 @@ var table = []Key{
 	{"unix_sockets.mode", Text, "", Supported, "permissions of the socket files, in octal"},
 
 	// Joining and leaving.
-	{"start_join", Texts, "", Supported | Lenient, "agents to join at startup; a client agent also finds rebuilt servers at these addresses"},
+	{"start_join", Texts, "", Supported | Lenient, "agents to join at startup; a client agent also finds its servers there if they are rebuilt in place"},
 	{"start_join_wan", Texts, "", Supported | Lenient, "servers in other datacenters to join at startup"},
 	{"retry_join", Texts, "", Supported | Reloadable | Lenient, "agents to join at startup, and whenever servers are missing"},
 	{"retry_join_wan", Texts, "", Supported | Reloadable | Lenient, "servers in other datacenters to join at startup, and whenever a datacenter is missing"},
