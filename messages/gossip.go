@@ -182,8 +182,8 @@ type PoolView struct {
 	// nil in a view that was not published by a gossip actor.
 	EncryptKey func() string
 
-	// Ping reports whether a member responds to a UDP probe, whatever its status. It blocks for up to probe_timeout. The field
-	// is nil in a view that was not published by a gossip actor.
+	// Ping reports whether a member responds to a UDP probe, whatever its status. An agent that is known to belong to another cluster
+	// does not count. It blocks for up to probe_timeout. The field is nil in a view that was not published by a gossip actor.
 	Ping func(Member) bool
 
 	// PingAll reports at which addresses any agent with this pool's key responds to one of several UDP pings. ReadPool returns the members

@@ -179,6 +179,23 @@ func TestStartJoinOfAPeerMovesNoClient(t *testing.T) {
 	})
 }
 
+// The leader spares a failed member that responds to pings. That must hold for the member itself, and not for another cluster's agent.
+func TestNeighbourDoesNotRespondForAFailedMember(t *testing.T) {
+	for cluster, want := range map[string]bool{"A": true, "": true, "B": false} {
+		inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+			a, cfg := start(t, serverOn(at[0], "a", "A")), configOn(at[1], "x", "node")
+			cfg.Tags[messages.ClusterTag] = cluster
+			x, _ := start(t, cfg).view.Load().Member("x")
+			x.Status = messages.MemberFailed
+			view := a.view.Load()
+			view.Ping(x)
+			if time.Sleep(time.Second); view.Ping(x) != want {
+				t.Errorf("an agent of the cluster %q counts as the member: %t", cluster, !want)
+			}
+		})
+	}
+}
+
 // A new client agent meets the pool A during its outage, and then another cluster.
 func TestNewClientTakesItsPeersCluster(t *testing.T) {
 	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {

@@ -72,7 +72,7 @@ func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
 		Encrypted:  keys != nil,
 		Stats:      stats,
 		Coordinate: func(name string) *coordinate.Coordinate { return coordinateOf(s, a.cfg.NodeName, name) },
-		Ping:       func(m messages.Member) bool { return lib.ping(m.Name, m.Addr, m.Port) },
+		Ping:       lib.pingOwn,
 		PingAll:    lib.pingAll,
 		ReadPool:   func(at netip.AddrPort) ([]messages.Member, error) { return lib.readPool(at.String()) },
 		EncryptKey: func() string {
