@@ -179,6 +179,24 @@ func TestStartJoinOfAPeerMovesNoClient(t *testing.T) {
 	})
 }
 
+// A saved peer's join reaches a new agent before its own first join has ended. If that leads nowhere, the inbound join must succeed.
+func TestNewClientPrefersItsJoinList(t *testing.T) {
+	for _, listWorks := range []bool{true, false} {
+		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+			a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
+			at[1].down.Store(!listWorks)
+			c := start(t, configOn(&slowDials{at[2], b.address()}, "c", "node", at[1]))
+			a.actor.Tell(&messages.JoinPool{Addresses: []string{c.address()}, Automatic: true})
+			if time.Sleep(2 * time.Second); listWorks {
+				wantPool(t, c, "B", "b c")
+				wantPool(t, a, "A", "a")
+			} else {
+				wantPool(t, c, "A", "a c")
+			}
+		})
+	}
+}
+
 // The leader spares a failed member that responds to pings. That must hold for the member itself, and not for another cluster's agent.
 func TestNeighbourDoesNotRespondForAFailedMember(t *testing.T) {
 	for cluster, want := range map[string]bool{"A": true, "": true, "B": false} {

@@ -198,6 +198,7 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 	if repeated {
 		return
 	}
+	a.lib.transport.release()
 	msg.err = a.cfg.explainJoinError(msg.err, a.shared.keys != nil)
 	a.recordJoin(msg)
 	if msg.switchedKey {

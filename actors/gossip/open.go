@@ -71,6 +71,10 @@ type library struct {
 	rejections     chan rejection    // from reject
 }
 
+// joinListLead is how long a new client agent lets its own first join go ahead of inbound ones. Its address may have belonged to a member
+// of another cluster, whose agents still try it.
+const joinListLead = time.Second
+
 // errPortInUse is in the error of open when the port is in use. A retry may help.
 const errPortInUse = platform.ErrAddrInUse
 
@@ -104,6 +108,10 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	if err := lib.joinDelegate.check(lib.self, lib.joinDelegate.holders.Load(), false); err != nil {
 		tr.discard()
 		return nil, p.cfg.errorf("%w", err)
+	}
+	hasList := len(p.cfg.Join) > 0 || !p.cfg.RetryJoin.Equal(messages.RetryJoin{})
+	if hasList && !lib.ranBefore && !isServer(lib.self) && clusterOf(lib.self) == "" {
+		tr.hold = joinListLead
 	}
 	if p.checkOnly {
 		tr.discard()

@@ -35,6 +35,10 @@ type transport struct {
 
 	delivering sync.Once // see deliver
 
+	hold    time.Duration // how long inbound streams wait after deliver, unless release is called
+	release func()
+	open    <-chan struct{} // closed by release
+
 	beforeStart  func() // called once, just before memberlist starts; may be nil
 	started      sync.Once
 	beforePacket func()              // called before each packet is sent; may be nil
@@ -79,7 +83,11 @@ const connectTimeout = 3 * time.Second
 var errLeavingPool = errors.New("this agent is leaving the pool")
 
 func newTransport(n network, l *streamLimiter) *transport {
-	return &transport{network: n, limiter: l, streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), done: make(chan struct{})}
+	open := make(chan struct{})
+	return &transport{
+		network: n, limiter: l, streams: make(chan net.Conn), packets: make(chan *memberlist.Packet), done: make(chan struct{}),
+		open: open, release: sync.OnceFunc(func() { close(open) }),
+	}
 }
 
 // deliver starts forwarding inbound gossip. Memberlist listens before it has added its own node. A message about this agent's previous
@@ -122,6 +130,10 @@ func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
 // acceptStreams passes inbound streams on to memberlist.
 func (t *transport) acceptStreams() {
+	select {
+	case <-t.open:
+	case <-time.After(t.hold):
+	}
 	for {
 		select {
 		case conn := <-t.network.StreamCh():
@@ -190,6 +202,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 // may still pass on a stream.
 func (t *transport) Shutdown() error {
 	t.deliver() // the listeners cannot stop while they hold a stream or packet
+	t.release()
 	err := t.network.Shutdown()
 	close(t.done)
 	return err
