@@ -48,3 +48,14 @@ type DNSResponder struct {
 	// says why the message cannot be read.
 	Answer func(msg []byte, client netip.Addr, tcp bool) ([]byte, error)
 }
+
+// LeaderChecked reports whether this agent reaches a server that has a working leader. It follows each check that finds none, and the
+// first one that finds one.
+//
+// From:  router
+// To:    router
+// Reply: none
+type LeaderChecked struct {
+	Found bool
+	Began time.Time // of the check
+}

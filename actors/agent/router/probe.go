@@ -127,7 +127,7 @@ func (a *routerActor) probed(msg *probed) {
 func (a *routerActor) leaderChecked(found bool, began time.Time) {
 	announce := a.prober.leader.record(found, began)
 	if announce {
-		a.persistent.outage.leaderChecked(found, began)
+		a.persistent.outage.leaderChecked(&messages.LeaderChecked{Found: found, Began: began})
 		a.updateOutage()
 	}
 }

@@ -78,9 +78,9 @@ type outage struct {
 	nextTurn   time.Time
 }
 
-func (o *outage) leaderChecked(found bool, began time.Time) {
-	if o.leaderless || !found {
-		o.leaderless, o.checked = !found, began
+func (o *outage) leaderChecked(msg *messages.LeaderChecked) {
+	if o.leaderless || !msg.Found {
+		o.leaderless, o.checked = !msg.Found, msg.Began
 	}
 }
 
