@@ -148,7 +148,8 @@ func (w *world) pass(d time.Duration) {
 
 func (w *world) gossipToObserver(now time.Time) {
 	o := w.observer
-	members := append(slices.Clone(w.lan.Load().Members), messages.Member{
+	self := messages.Member{Name: "observer", Status: messages.MemberAlive, Tags: map[string]string{"dc": "dc1"}}
+	members := append(slices.Clone(w.lan.Load().Members), self, messages.Member{
 		Name: "witness", Addr: netip.MustParseAddr("192.0.2.2"), Status: messages.MemberAlive,
 		Tags: map[string]string{"id": "witness", "role": "consul", "dc": "dc1", "port": "8300"},
 	})
@@ -165,7 +166,7 @@ func (w *world) gossipToObserver(now time.Time) {
 	}
 	members = slices.DeleteFunc(members, func(m messages.Member) bool { return m.Name == "b" && now.Sub(o.failedSince[m.Name]) > reapTime })
 	if !reflect.DeepEqual(members, o.lan.Load().Members) {
-		o.lan.Publish(&messages.PoolView{Members: members, PingAll: w.pingFromObserver, ReadPool: w.readFromObserver})
+		o.lan.Publish(&messages.PoolView{Local: self.Name, Members: members, PingAll: w.pingFromObserver, ReadPool: w.readFromObserver})
 		o.router.Tell(&messages.MembersChanged{Pool: messages.LAN})
 	}
 }
