@@ -49,12 +49,12 @@ type DNSResponder struct {
 	Answer func(msg []byte, client netip.Addr, tcp bool) ([]byte, error)
 }
 
-// LeaderChecked reports whether this agent reaches a server that has a working leader. It follows each check that finds none, and the
-// first one that finds one.
+// LeaderChecked reports whether this agent reaches a server that has a working leader.
 //
-// From:  router
-// To:    router
-// Reply: none
+// The router passes it to its rules for an outage after each check that finds no leader,
+// and after the first one that finds one. These rules decide which instances DNS omits.
+//
+// It is not sent between actors.
 type LeaderChecked struct {
 	Found bool
 	Began time.Time // of the check
