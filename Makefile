@@ -11,7 +11,7 @@ GO_VERSION := $(shell go env GOVERSION)
 ifneq ($(filter go1.27%,$(GO_VERSION)),)
 export GOEXPERIMENT := nojsonv2
 endif
-WITH_GO_127 := GOTOOLCHAIN=go1.27.3 GOEXPERIMENT=nojsonv2
+WITH_GO_127 := GOTOOLCHAIN=go1.27.5 GOEXPERIMENT=nojsonv2
 
 # Releases are built and scanned with the toolchain in go.mod, even if Go is set not to switch toolchains.
 WITH_RELEASE_GO = GOEXPERIMENT= GOTOOLCHAIN=$(shell sed -n 's/^toolchain //p' go.mod)

@@ -2,7 +2,7 @@ module github.com/actor-consul/consul
 
 go 1.26.7
 
-toolchain go1.26.10
+toolchain go1.26.12
 
 require (
 	filippo.io/age v1.4.0
@@ -35,7 +35,7 @@ require (
 	github.com/hashicorp/raft-wal v0.4.1
 	github.com/hashicorp/serf v0.11.0
 	github.com/hashicorp/yamux v0.1.2
-	github.com/klauspost/compress v1.19.2
+	github.com/klauspost/compress v1.21.0
 	github.com/miekg/dns v1.1.73
 	github.com/minio/minio-go/v7 v7.4.1
 	github.com/mitchellh/hashstructure v1.1.0
