@@ -257,6 +257,7 @@ func (m *machine) awaitWorking() {
 			return err
 		}
 		checks, _, err := m.Manager().Health().Node(m.Name, nil)
+		checks = slices.DeleteFunc(checks, func(c *api.HealthCheck) bool { return c.ServiceID != "" }) // a sidecar may not run yet
 		if err != nil || len(checks) == 0 || checks.AggregatedStatus() != api.HealthPassing {
 			return errors.Join(err, errors.New("it is not healthy in the catalog"))
 		}
