@@ -189,21 +189,24 @@ func TestAbsence(t *testing.T) {
 }
 
 // The server has restarted, and hears of the previous process's leave only after the new one has registered its services.
+// A refuted suspicion has not changed the catalog.
 func TestLateLeaveCausesASync(t *testing.T) {
-	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
-		a, c := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[1], "c", "node", at[0]))
-		time.Sleep(3 * time.Second)
-		c.rejoins.Store(0)
-		dead := encode(5, &struct { // memberlist's deadMsg
-			Incarnation uint32
-			Node, From  string
-		}{9, "c", "c"})
-		at[0].receive(dead, at[1].addr())
-		time.Sleep(3 * time.Second)
-		if synctest.Wait(); c.rejoins.Load() == 0 || a.status("c") != messages.MemberAlive {
-			t.Errorf("the agent is %s, and has requested %d syncs", a.status("c"), c.rejoins.Load())
-		}
-	})
+	const suspectMsg, deadMsg = 3, 5
+	for kind, wantSync := range map[byte]bool{deadMsg: true, suspectMsg: false} {
+		inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+			a, c := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[1], "c", "node", at[0]))
+			time.Sleep(3 * time.Second)
+			c.rejoins.Store(0)
+			at[0].receive(encode(kind, &struct {
+				Incarnation uint32
+				Node, From  string
+			}{9, "c", "c"}), at[1].addr())
+			time.Sleep(3 * time.Second)
+			if synctest.Wait(); c.rejoins.Load() > 0 != wantSync || a.status("c") != messages.MemberAlive {
+				t.Errorf("after a message of type %d, the agent is %s, and has requested %d syncs", kind, a.status("c"), c.rejoins.Load())
+			}
+		})
+	}
 }
 
 func TestRegistrableOnceFormerNameFails(t *testing.T) {

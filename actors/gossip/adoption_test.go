@@ -136,6 +136,61 @@ func TestOnlyToldClientsMove(t *testing.T) {
 	}
 }
 
+// In A's outage, its pool has reconnected a new agent at a failed member's address. That agent is meant for B, whose operator joins it.
+func TestJoinOfANewAgentMovesOnlyThatAgent(t *testing.T) {
+	for how, want := range map[string]string{"new": "b x", "restarted": "b x", "empty_server": "b x", "has_met_a_server": "b c x"} {
+		t.Run(how, func(t *testing.T) {
+			inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+				a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", map[bool]string{false: "B"}[how == "empty_server"]))
+				c, cfg := start(t, configOn(at[2], "c", "node", at[0])), configOn(at[3], "x", "node")
+				time.Sleep(5 * time.Second)
+				a.kill(t)
+				time.Sleep(time.Minute)
+				cfg.DataDir = t.TempDir()
+				x := start(t, cfg)
+				c.actor.Tell(&messages.JoinPool{Addresses: []string{x.address()}, Automatic: true})
+				time.Sleep(5 * time.Second)
+				if how == "has_met_a_server" {
+					a = restartOn(t, at[0], serverOn(at[0], "a", "A", at[2]))
+					time.Sleep(time.Minute)
+					a.kill(t)
+					time.Sleep(time.Minute)
+				}
+				if how != "new" {
+					x.kill(t)
+					x = restartOn(t, at[3], cfg)
+					time.Sleep(time.Minute)
+				}
+				wantPool(t, x, "A", "c x")
+				b.join(t, x)
+				time.Sleep(2 * time.Minute)
+				setCluster(b, "B")
+				time.Sleep(2 * time.Minute)
+				wantPool(t, b, "B", want)
+			})
+		})
+	}
+}
+
+// A's pool has reconnected an empty server at a failed member's address. Its operator joins it to a second empty server.
+func TestJoinOfAServerMovesNoClient(t *testing.T) {
+	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+		a, c := start(t, serverOn(at[0], "a", "A")), start(t, configOn(at[1], "c", "node", at[0]))
+		time.Sleep(5 * time.Second)
+		a.kill(t)
+		time.Sleep(time.Minute)
+		b1, b2 := start(t, serverOn(at[2], "b1", "")), start(t, serverOn(at[3], "b2", ""))
+		c.actor.Tell(&messages.JoinPool{Addresses: []string{b1.address()}, Automatic: true})
+		time.Sleep(time.Second)
+		b1.join(t, b2)
+		time.Sleep(30 * time.Second)
+		setCluster(b1, "B")
+		setCluster(b2, "B")
+		time.Sleep(2 * time.Minute)
+		wantPool(t, c, "A", "c")
+	})
+}
+
 // A join between two running clusters fails, and must not take effect in the next outage either.
 func TestRejectedJoinInvitesNoClient(t *testing.T) {
 	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {

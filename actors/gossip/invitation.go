@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -53,12 +54,12 @@ func (d *invitationDelegate) NotifyMsg(buf []byte) {
 	}
 }
 
-// invite sends this agent's address to the client agents whose cluster differs from its own. It does not block.
-func (l *library) invite(members []messages.Member, own string) {
+// invite sends this agent's address to the invitees in a pool that an operator has joined. It blocks.
+func (l *library) invite(pool []messages.Member, joined []string, own string) {
 	list, msg := l.serf.Memberlist(), encode(invitationMsg, &invitationMessage{address(l.self)})
-	clients := slices.DeleteFunc(othersAlive(members, l.self.Name), func(m messages.Member) bool {
-		return isServer(m) || clusterOf(m) == "" || clusterOf(m) == own
-	})
+	lookup, cancel := context.WithTimeout(context.Background(), findTimeout)
+	defer cancel()
+	clients := invitees(pool, resolveAll(lookup, joined, l.port), own)
 	for share := range slices.Chunk(clients, 1+len(clients)/maxPoolReads) {
 		go func() {
 			for _, m := range share {
@@ -69,12 +70,12 @@ func (l *library) invite(members []messages.Member, own string) {
 }
 
 // inviteIfEmpty follows up on an operator's join. An empty server rejects no pool, but client agents without servers ignore it.
-func (a *gossipActor) inviteIfEmpty() {
+func (a *gossipActor) inviteIfEmpty(joined []string) {
 	lib, members := a.lib, a.cfg.View.Load().Members
 	if isServer(lib.self) && clusterOf(a.self()) == "" {
 		go func() {
 			if lib.allSilent(slices.DeleteFunc(liveServers(members), func(m messages.Member) bool { return clusterOf(m) == "" })) {
-				lib.invite(members, "")
+				lib.invite(members, joined, "")
 			}
 		}()
 	}

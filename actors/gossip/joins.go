@@ -172,7 +172,7 @@ func (a *gossipActor) repeatJoin(ctx actor.Context, msg *joinAttempt) bool {
 	case msg.premature && foreign && !a.shared.leaving:
 		if !msg.invited && len(msg.orphans) > 0 {
 			msg.invited = true
-			a.lib.invite(msg.orphans, clusterOf(a.self()))
+			go a.lib.invite(msg.orphans, msg.addrs, clusterOf(a.self()))
 		}
 		a.beginJoin(*msg)
 		return true
@@ -217,7 +217,7 @@ func (a *gossipActor) joinFinished(ctx actor.Context, msg *joinAttempt) {
 			a.unreached, msg.err = nil, nil // some were reached, so the answer is their number without an error
 		}
 		if msg.reached > 0 && msg.byOperator() && a.cfg.Pool == messages.LAN {
-			a.inviteIfEmpty()
+			a.inviteIfEmpty(msg.addrs)
 		}
 		msg.req.Settle(msg.reached, msg.err)
 		a.settleSharedJoins(joinKey(msg.req), msg.reached, msg.err)

@@ -63,8 +63,8 @@ type library struct {
 	tryingKeys atomic.Bool    // joinWithOtherKeys is running
 	joins      sync.WaitGroup // attempts to join that are under way
 
-	replaced    sync.Map    // by address: whether another cluster's agent responds for a failed member; see pingOwn
-	identifying atomic.Bool // pingOwn is finding that out
+	responders  atomic.Pointer[responders] // see pingOwn
+	identifying atomic.Bool                // pingOwn is adding one
 
 	addressClaims  chan addressClaim // from conflictDelegate
 	reportedLeaves chan []string     // from leaveDelegate: names of members that have left

@@ -20,13 +20,18 @@ import (
 
 var clusterPattern = regexp.MustCompile(`^[[:alnum:]]{1,12}$`)
 
+// clusterFiles names the file for a client agent's ID, by whether the agent has met a server of that cluster.
+var clusterFiles = map[bool]string{true: "cluster", false: "cluster-unconfirmed"}
+
 // withStoredCluster adds a client agent's stored ID to its tags. An agent with a damaged file starts like a new one.
 func (c Config) withStoredCluster(tags map[string]string) map[string]string {
 	if c.DataDir == "" || isServer(messages.Member{Tags: tags}) {
 		return tags
 	}
-	if id, _ := os.ReadFile(c.file("cluster")); clusterPattern.Match(id) {
-		tags, _ = changeTags(tags, &messages.SetTags{Set: map[string]string{messages.ClusterTag: string(id)}})
+	for _, confirmed := range []bool{false, true} {
+		if id, _ := os.ReadFile(c.file(clusterFiles[confirmed])); clusterPattern.Match(id) {
+			tags, _ = changeTags(tags, clusterTags(string(id), confirmed))
+		}
 	}
 	return tags
 }
@@ -51,7 +56,10 @@ func (a *gossipActor) chooseCluster(members []messages.Member) {
 	switch own := a.clientCluster(); {
 	case isServer(a.lib.self):
 	case own == "":
-		a.setCluster(largestCluster(a.lib.joinDelegate.adopted.Load().extend(representatives(members))))
+		met := a.lib.joinDelegate.adopted.Load().extend(representatives(members))
+		a.setCluster(largestCluster(met), slices.ContainsFunc(met, isServer))
+	case isUnconfirmed(a.self()) && slices.Contains(clustersOf(liveServers(members)), own):
+		a.setCluster(own, true)
 	default:
 		a.moveTo(a.shared.newServers.update(liveServers(members), own))
 	}
@@ -65,22 +73,25 @@ func (a *gossipActor) moveTo(cluster string) {
 	}
 	a.log.Warn(fmt.Sprintf("%s no server of the cluster %s is alive; moving to the cluster %s of the servers that this agent has joined",
 		a.cfg.logPrefix(), own, cluster), logfield.ClusterID(cluster))
-	a.setCluster(cluster)
+	a.setCluster(cluster, true)
+	a.clearRejections()
 }
 
-func (a *gossipActor) setCluster(id string) {
+func (a *gossipActor) setCluster(id string, confirmed bool) {
 	if !clusterPattern.MatchString(id) {
 		return
 	}
-	a.setTags(&messages.SetTags{Set: map[string]string{messages.ClusterTag: id}})
+	a.setTags(clusterTags(id, confirmed))
 	if a.cfg.DataDir == "" {
 		return
 	}
-	path, log := a.cfg.file("cluster"), a.log
+	path, other, log := a.cfg.file(clusterFiles[confirmed]), a.cfg.file(clusterFiles[!confirmed]), a.log
 	a.work.Latest("saving the cluster ID", func() {
 		if err := durable.WriteFile(path, []byte(id), 0o644); err != nil {
 			log.Error("cannot store the cluster ID", zap.Error(err))
+			return
 		}
+		_ = os.Remove(other) // it rarely exists
 	})
 }
 
@@ -106,9 +117,7 @@ func (a *gossipActor) dropForeignMember(members []messages.Member) {
 		if isNew && l.allSilent(liveServers(known.own())) { // the agent will follow it when its old servers have failed
 			return false
 		}
-		pool, _ := l.readPool(address(m))
-		return slices.ContainsFunc(pool, func(n messages.Member) bool {
-			return n.Name == m.Name && (inOtherCluster(n, clusterOf(known.self)) || known.isUnexpected(n, nil))
-		})
+		current := l.identify(m)
+		return inOtherCluster(current, clusterOf(known.self)) || known.isUnexpected(current, nil)
 	})
 }

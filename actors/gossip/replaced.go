@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -13,6 +14,14 @@ import (
 // identityTime is how long the identity of a responder is remembered.
 const identityTime = time.Minute
 
+// responders holds the recently identified responders by address. It is immutable.
+type responders map[string]responder
+
+type responder struct {
+	foreign bool
+	expires time.Time
+}
+
 // pingOwn implements messages.PoolView.Ping. It identifies a failed member's responder in the background, one at a time, so the first
 // pings still succeed.
 func (l *library) pingOwn(m messages.Member) bool {
@@ -20,16 +29,30 @@ func (l *library) pingOwn(m messages.Member) bool {
 	if !responded || m.Status != messages.MemberFailed {
 		return responded
 	}
-	at := address(m)
-	replaced, known := l.replaced.Load(at)
-	if !known && l.identifying.CompareAndSwap(false, true) {
+	if known := l.responders.Load(); known != nil && time.Now().Before((*known)[address(m)].expires) {
+		return !(*known)[address(m)].foreign
+	}
+	if l.identifying.CompareAndSwap(false, true) {
 		go func() {
 			defer l.identifying.Store(false)
-			pool, _ := l.readPool(at) // without a result, the response keeps counting
-			own := clusterOf(l.joinDelegate.holders.Load().self)
-			l.replaced.Store(at, slices.ContainsFunc(pool, func(n messages.Member) bool { return n.Name == m.Name && inOtherCluster(n, own) }))
-			time.AfterFunc(identityTime, func() { l.replaced.Delete(at) })
+			foreign := inOtherCluster(l.identify(m), clusterOf(l.joinDelegate.holders.Load().self))
+			next := responders{}
+			if known := l.responders.Load(); known != nil {
+				maps.Copy(next, *known)
+			}
+			maps.DeleteFunc(next, func(_ string, r responder) bool { return time.Now().After(r.expires) })
+			next[address(m)] = responder{foreign, time.Now().Add(identityTime)}
+			l.responders.Store(&next)
 		}()
 	}
-	return replaced != true
+	return true
+}
+
+// identify returns the holder of a member's name, according to the agent at its address. It is zero if that is unknown. It blocks.
+func (l *library) identify(m messages.Member) (current messages.Member) {
+	pool, _ := l.readPool(address(m))
+	if i := slices.IndexFunc(pool, func(n messages.Member) bool { return n.Name == m.Name }); i >= 0 {
+		return pool[i]
+	}
+	return current
 }

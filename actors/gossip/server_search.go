@@ -46,7 +46,6 @@ func (a *gossipActor) searchIfRebuilt() {
 	case a.stopTimer(retryJoinTimer):
 		a.rivals = append(a.rivals, *rival)
 		a.startTimer(retryJoinTimer, rand.N(a.searchSpread()+1))
-		a.clearRejections() // the next one is reported if the agent stays
 	}
 }
 
@@ -79,12 +78,8 @@ func (a *gossipActor) search() {
 // serversAmong returns a source of the addresses of -join that belong to known servers. The others served only the agent's start, and may
 // have been reused since.
 func serversAmong(addrs []string, members []messages.Member, defaultPort uint16) messages.AgentSource {
-	return messages.AgentSource{Find: func(ctx context.Context) (all []string, err error) {
-		for _, addr := range addrs {
-			resolved, _ := resolve(ctx, addr, defaultPort)
-			all = append(all, resolved...)
-		}
-		return slices.DeleteFunc(all, func(addr string) bool {
+	return messages.AgentSource{Find: func(ctx context.Context) ([]string, error) {
+		return slices.DeleteFunc(resolveAll(ctx, addrs, defaultPort), func(addr string) bool {
 			_, hostPort := cutNodeName(addr)
 			return !slices.ContainsFunc(members, func(m messages.Member) bool { return isServer(m) && address(m) == hostPort })
 		}), nil
@@ -135,6 +130,15 @@ func resolving(source messages.AgentSource, defaultPort uint16) messages.AgentSo
 		}
 		return nil, err
 	}}
+}
+
+// resolveAll omits the addresses that do not resolve.
+func resolveAll(ctx context.Context, addrs []string, defaultPort uint16) (all []string) {
+	for _, addr := range addrs {
+		resolved, _ := resolve(ctx, addr, defaultPort)
+		all = append(all, resolved...)
+	}
+	return all
 }
 
 // resolve resolves an address of the form [name/]host[:port].

@@ -15,6 +15,33 @@ func isForeign(err error) bool { return err != nil && strings.Contains(err.Error
 
 func clusterOf(m messages.Member) string { return m.Tags[messages.ClusterTag] }
 
+// unconfirmedTag marks a client agent that has its cluster ID only from other client agents. It may be a new machine of a different
+// cluster, which that pool has reconnected because it has a failed member's address.
+const unconfirmedTag = "cluster_unconfirmed"
+
+func isUnconfirmed(m messages.Member) bool { return m.Tags[unconfirmedTag] != "" }
+
+func clusterTags(id string, confirmed bool) *messages.SetTags {
+	if confirmed {
+		return &messages.SetTags{Set: map[string]string{messages.ClusterTag: id}, Delete: []string{unconfirmedTag}}
+	}
+	return &messages.SetTags{Set: map[string]string{messages.ClusterTag: id, unconfirmedTag: "1"}}
+}
+
+// invitees returns the client agents that a server of the cluster own invites after an operator has joined resolved addresses. Only an
+// established client agent stands for its whole pool. An address that no member advertises counts as one, unless a member is unconfirmed.
+func invitees(pool []messages.Member, joined []string, own string) []messages.Member {
+	pool = othersAlive(pool, "")
+	met := slices.DeleteFunc(slices.Clone(pool), func(m messages.Member) bool {
+		return !slices.ContainsFunc(joined, func(addr string) bool { _, hostPort := cutNodeName(addr); return hostPort == address(m) })
+	})
+	established := slices.ContainsFunc(met, func(m messages.Member) bool { return !isServer(m) && !isUnconfirmed(m) })
+	if established || len(met) == 0 && !slices.ContainsFunc(pool, isUnconfirmed) {
+		met = pool
+	}
+	return slices.DeleteFunc(met, func(m messages.Member) bool { return isServer(m) || clusterOf(m) == "" || clusterOf(m) == own })
+}
+
 // inOtherCluster reports whether a member is known not to belong to a cluster.
 func inOtherCluster(m messages.Member, cluster string) bool {
 	return cluster != "" && clusterOf(m) != "" && clusterOf(m) != cluster
