@@ -147,8 +147,8 @@ func TestTables(t *testing.T) {
 func TestLibraryInternals(t *testing.T) {
 	const path = "docs/design/library-internals.md"
 	page := read(t, path)
-	pinned := regexp.MustCompile(`hashicorp/(raft|memberlist|serf) \S+`).FindAllString(read(t, "go.mod"), -1)
-	if len(pinned) != 3 {
+	pinned := regexp.MustCompile(`(hashicorp/(raft|memberlist|serf)|asynkron/protoactor-go|miekg/dns) \S+`).FindAllString(read(t, "go.mod"), -1)
+	if len(pinned) != 5 {
 		t.Errorf("go.mod has %q, want one version of each library", pinned)
 	}
 	for _, library := range pinned {
@@ -157,7 +157,7 @@ func TestLibraryInternals(t *testing.T) {
 		}
 	}
 	var tests strings.Builder
-	for _, file := range slices.Concat(glob("actors/raft/*_test.go"), glob("actors/gossip/*_test.go")) {
+	for _, file := range slices.Concat(glob("actors/*/*_test.go"), glob("actors/agent/logs/*_test.go"), glob("supervisor/*_test.go")) {
 		tests.WriteString(read(t, file))
 	}
 	for _, row := range regexp.MustCompile("`(Test\\w+)` \\|").FindAllStringSubmatch(page, -1) {
