@@ -172,6 +172,27 @@ func TestJoinOfANewAgentMovesOnlyThatAgent(t *testing.T) {
 	}
 }
 
+// The operator uses an address that the agent does not advertise, while the pool has an unconfirmed member.
+func TestJoinThroughASecondAddress(t *testing.T) {
+	for joined, want := range map[int]string{2: "b c x", 3: "b x"} {
+		inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {
+			at[joined].alias = "127.0.0.1:99"
+			a, b := start(t, serverOn(at[0], "a", "A")), start(t, serverOn(at[1], "b", "B"))
+			c := start(t, configOn(at[2], "c", "node", at[0]))
+			time.Sleep(5 * time.Second)
+			a.kill(t)
+			time.Sleep(time.Minute)
+			start(t, configOn(at[3], "x", "node")).join(t, c)
+			time.Sleep(5 * time.Second)
+			if _, err := do(t, b, &messages.JoinPool{Addresses: []string{at[joined].alias}}); err != nil {
+				t.Error(err)
+			}
+			time.Sleep(2 * time.Minute)
+			wantPool(t, b, "B", want)
+		})
+	}
+}
+
 // A's pool has reconnected an empty server at a failed member's address. Its operator joins it to a second empty server.
 func TestJoinOfAServerMovesNoClient(t *testing.T) {
 	inVirtualTime(t, 4, func(t *testing.T, at []*memTransport) {

@@ -3,6 +3,7 @@ package gossip
 import (
 	"context"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -55,11 +56,18 @@ func (d *invitationDelegate) NotifyMsg(buf []byte) {
 }
 
 // invite sends this agent's address to the invitees in a pool that an operator has joined. It blocks.
-func (l *library) invite(pool []messages.Member, joined []string, own string) {
+func (l *library) invite(pool []messages.Member, addrs []string, own string) {
 	list, msg := l.serf.Memberlist(), encode(invitationMsg, &invitationMessage{address(l.self)})
 	lookup, cancel := context.WithTimeout(context.Background(), findTimeout)
 	defer cancel()
-	clients := invitees(pool, resolveAll(lookup, joined, l.port), own)
+	pool = othersAlive(pool, "")
+	var joined []messages.Member
+	for _, addr := range resolveAll(lookup, addrs, l.port) {
+		if i := l.memberAt(pool, addr); i >= 0 {
+			joined = append(joined, pool[i])
+		}
+	}
+	clients := invitees(pool, joined, own)
 	for share := range slices.Chunk(clients, 1+len(clients)/maxPoolReads) {
 		go func() {
 			for _, m := range share {
@@ -67,6 +75,28 @@ func (l *library) invite(pool []messages.Member, joined []string, own string) {
 			}
 		}()
 	}
+}
+
+// memberAt returns the index of the member at a resolved address, or -1. If no member advertises that address, it pings the few that are
+// not established by name. Failing that, any established member that the agent there knows will do. It blocks.
+func (l *library) memberAt(pool []messages.Member, addr string) int {
+	_, hostPort := cutNodeName(addr)
+	at, _ := netip.ParseAddrPort(hostPort) // it is resolved
+	if i := slices.IndexFunc(pool, func(m messages.Member) bool { return address(m) == hostPort }); i >= 0 {
+		return i
+	}
+	known, err := l.readPool(addr)
+	if err != nil {
+		return -1
+	}
+	if i := slices.IndexFunc(pool, func(m messages.Member) bool {
+		return !isEstablished(m) && l.pingStream(messages.Member{Name: m.Name, Addr: at.Addr(), Port: at.Port()}, l.isAck)
+	}); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(pool, func(m messages.Member) bool {
+		return isEstablished(m) && slices.ContainsFunc(known, func(n messages.Member) bool { return n.Name == m.Name && sameAddress(n, m) })
+	})
 }
 
 // inviteIfEmpty follows up on an operator's join. An empty server rejects no pool, but client agents without servers ignore it.

@@ -28,18 +28,15 @@ func clusterTags(id string, confirmed bool) *messages.SetTags {
 	return &messages.SetTags{Set: map[string]string{messages.ClusterTag: id, unconfirmedTag: "1"}}
 }
 
-// invitees returns the client agents that a server of the cluster own invites after an operator has joined resolved addresses. Only an
-// established client agent stands for its whole pool. An address that no member advertises counts as one, unless a member is unconfirmed.
-func invitees(pool []messages.Member, joined []string, own string) []messages.Member {
-	pool = othersAlive(pool, "")
-	met := slices.DeleteFunc(slices.Clone(pool), func(m messages.Member) bool {
-		return !slices.ContainsFunc(joined, func(addr string) bool { _, hostPort := cutNodeName(addr); return hostPort == address(m) })
-	})
-	established := slices.ContainsFunc(met, func(m messages.Member) bool { return !isServer(m) && !isUnconfirmed(m) })
-	if established || len(met) == 0 && !slices.ContainsFunc(pool, isUnconfirmed) {
-		met = pool
+// isEstablished reports whether a member stands for its whole pool when an operator joins it.
+func isEstablished(m messages.Member) bool { return !isServer(m) && !isUnconfirmed(m) }
+
+// invitees returns the client agents that a server of the cluster own invites after an operator has joined some members of a pool.
+func invitees(pool, joined []messages.Member, own string) []messages.Member {
+	if slices.ContainsFunc(joined, isEstablished) {
+		joined = pool
 	}
-	return slices.DeleteFunc(met, func(m messages.Member) bool { return isServer(m) || clusterOf(m) == "" || clusterOf(m) == own })
+	return slices.DeleteFunc(slices.Clone(joined), func(m messages.Member) bool { return isServer(m) || clusterOf(m) == "" || clusterOf(m) == own })
 }
 
 // inOtherCluster reports whether a member is known not to belong to a cluster.
