@@ -88,6 +88,9 @@ func TestCheckCluster(t *testing.T) {
 			t.Errorf("%s: the two sides return %v and %v", name, there, back)
 		}
 	}
+	if _, err := checkCluster(parseServers("a:A"), parseServers("b:B -c:B -d:A")); !isForeign(err) {
+		t.Errorf("a moved client agent that still lists a former peer: err = %v", err)
+	}
 	_, err := checkCluster(parseServers("a:A"), parseServers("d:B c:B"))
 	if want := `server "c" at 10.0.0.99:8301 belongs to another cluster: its cluster ID is B, and this agent's is A`; err.Error() != want {
 		t.Errorf("got %q, want %q", err, want)

@@ -74,7 +74,6 @@ func (a *gossipActor) moveTo(cluster string) {
 	a.log.Warn(fmt.Sprintf("%s no server of the cluster %s is alive; moving to the cluster %s of the servers that this agent has joined",
 		a.cfg.logPrefix(), own, cluster), logfield.ClusterID(cluster))
 	a.setCluster(cluster, true)
-	a.clearRejections()
 }
 
 func (a *gossipActor) setCluster(id string, confirmed bool) {

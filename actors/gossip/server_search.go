@@ -46,6 +46,7 @@ func (a *gossipActor) searchIfRebuilt() {
 	case a.stopTimer(retryJoinTimer):
 		a.rivals = append(a.rivals, *rival)
 		a.startTimer(retryJoinTimer, rand.N(a.searchSpread()+1))
+		a.clearRejections() // the next one is reported if the agent stays
 	}
 }
 

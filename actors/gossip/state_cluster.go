@@ -65,9 +65,14 @@ func clustersOf(members []messages.Member) (ids []string) {
 	return ids
 }
 
+func isServerWithID(m messages.Member) bool { return isServer(m) && clusterOf(m) != "" }
+
 // checkCluster compares this agent and its live servers with another pool's live members. If both sides have cluster IDs, and they share
 // neither an ID nor a server, it returns one of theirs and an error. A shared server with two IDs has been wiped, or has changed its ID.
 func checkCluster(ours, theirs []messages.Member) (foreign messages.Member, err error) {
+	if slices.ContainsFunc(theirs, isServerWithID) && slices.ContainsFunc(ours, isServerWithID) {
+		theirs = liveServers(theirs) // a client agent that has just moved still lists its former peers
+	}
 	ids := clustersOf(ours)
 	for _, m := range theirs {
 		shared := isServer(m) && slices.ContainsFunc(ours, func(o messages.Member) bool { return isServer(o) && o.Name == m.Name && sameAddress(o, m) })
