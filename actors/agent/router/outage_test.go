@@ -37,7 +37,7 @@ func node(n int, changes string) messages.Member {
 			m.Name = value
 		case "at":
 			m.Addr = nodeAddr(int(value[0] - '0'))
-		case "failed", "left":
+		case "failed", "left", "leaving":
 			m.Status = messages.MemberStatus(key)
 		default:
 			m.Tags[key] = value
@@ -227,6 +227,7 @@ func TestStatusAloneOmitsNothing(t *testing.T) {
 	}{
 		"false_failure":  {[]messages.Member{node(2, "failed")}, func(*site) {}, false},
 		"outdated_leave": {[]messages.Member{node(2, "left")}, func(*site) {}, false},
+		"still_leaving":  {[]messages.Member{node(2, "leaving")}, func(*site) {}, false},
 		"TCP_blocked":    {[]messages.Member{node(2, "failed")}, func(s *site) { s.pools[nodeAddr(2)] = nil }, false},
 		"cut_off":        {[]messages.Member{node(2, "failed")}, func(s *site) { clear(s.pools) }, false},
 		"former_name":    {[]messages.Member{node(2, "failed"), node(2, "name=a left")}, func(s *site) { clear(s.pools) }, false},
@@ -235,6 +236,7 @@ func TestStatusAloneOmitsNothing(t *testing.T) {
 		"new_node_ID":    {[]messages.Member{node(2, "id=id-9")}, func(*site) {}, false},
 
 		"last_peer_leaves":    {[]messages.Member{node(2, "left")}, func(s *site) { clear(s.pools) }, true},
+		"end_of_leave_lost":   {[]messages.Member{node(2, "leaving")}, func(s *site) { delete(s.pools, nodeAddr(2)) }, true},
 		"never_listed":        {nil, func(s *site) { delete(s.pools, nodeAddr(2)) }, true},
 		"moved_unnoticed":     {[]messages.Member{node(2, "at=7")}, func(s *site) { delete(s.pools, nodeAddr(2)) }, true},
 		"new_node_ID_failing": {[]messages.Member{node(2, "id=id-9 health="+healthtag.AllCritical)}, func(*site) {}, true},

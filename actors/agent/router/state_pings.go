@@ -31,7 +31,7 @@ func (o *outage) nextPings(pool *messages.PoolView, now time.Time, random func(n
 	var suspects, witnesses []*machine
 	for _, m := range o.machines {
 		switch {
-		case m.name == pool.Local && m.status == messages.MemberAlive, m.status == messages.MemberLeaving && !m.gone:
+		case m.name == pool.Local && (m.status == messages.MemberAlive || m.status == messages.MemberLeaving):
 		case m.status == messages.MemberAlive:
 			witnesses = append(witnesses, m)
 		case m.gone || o.leaderless:
@@ -78,6 +78,7 @@ func (o *outage) pinged(r pingRound, responded []bool, now time.Time) (toRead *m
 		case m.status == messages.MemberAlive: // it has returned meanwhile
 		case !responded[i]:
 			m.gone = m.gone || o.leaderless && (witnessed || m.status == messages.MemberLeft)
+		case m.status == messages.MemberLeaving && !m.gone: // a rejoin would disturb its leave
 		case i < r.inTurn && now.Sub(m.read) >= readInterval && (toRead == nil || m.read.Before(toRead.read)):
 			toRead = m
 		}
