@@ -40,6 +40,8 @@ type Config struct {
 	RequestMemory int64
 	// KeyHistory is how many bytes a server uses for earlier versions of keys; 0: none.
 	KeyHistory int
+	// KeyHistoryPrefixes lists the key prefixes whose history includes previous values.
+	KeyHistoryPrefixes []string
 
 	LAN, WAN  messages.PoolConfig // only servers have a WAN pool
 	Encrypt   messages.EncryptConfig

@@ -87,6 +87,7 @@ func newACLSite(t *testing.T, name string, number int, first *site, server bool)
 	switch {
 	case first == nil:
 		s.cfg.ACL.InitialManagement, s.cfg.KeyHistory, s.cfg.Settings.TLS.AutoEncrypt.Allow = matrixManager, 1<<20, true
+		s.cfg.KeyHistoryPrefixes = []string{""}
 	case server:
 		s.cfg.Node.Datacenter, s.cfg.Settings.Tokens[messages.TokenForReplication] = "dc2", matrixManager
 		s.cfg.Settings.RetryJoin = map[messages.Pool]messages.RetryJoin{messages.WAN: {Addresses: []string{first.at("wan")}}}

@@ -64,6 +64,7 @@ func startReadsCluster(t *testing.T) *matrixCluster {
 		agenttest.Check(t, err)
 		s := newACLSite(t, name, number, c.server, false)
 		s.cfg.Server, s.follows, s.cfg.Raft.Bootstrap, s.cfg.KeyHistory = server, true, false, c.server.cfg.KeyHistory
+		s.cfg.KeyHistoryPrefixes = c.server.cfg.KeyHistoryPrefixes
 		s.cfg.Settings.Tokens, s.cfg.Secure = nil, &Secure{Agent: enrollAgent(s.cfg.Node.ID)}
 		s.cfg.Settings.DNS.AllowStale, s.cfg.Settings.DNS.MaxStale = true, time.Hour
 		s.cfg.Queries.Hold = time.Millisecond // every read of an outage waits this long

@@ -162,7 +162,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	b.life, b.end = context.WithCancel(context.Background())
 	b.restarted = local.HasRun(cfg.DataDir)
 	if cfg.Server {
-		b.fsm.KeepHistory(cfg.KeyHistory)
+		b.fsm.KeepHistory(cfg.KeyHistory, cfg.KeyHistoryPrefixes...)
 	}
 	if cfg.Server && cfg.DataDir != "" {
 		b.fsm.KeepChanges(filepath.Join(cfg.DataDir, "raft", "changes"))

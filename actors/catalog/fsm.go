@@ -56,10 +56,9 @@ func NewFSM() *FSM {
 	return f
 }
 
-// KeepHistory makes the state remember the health of instances, and earlier versions of keys up to a number of bytes. It is called
-// before raft starts.
-func (f *FSM) KeepHistory(keyBytes int) {
-	f.prepare = func(s *state.Store) { s.KeepHistory(keyBytes) }
+// KeepHistory applies state.Store.KeepHistory to the current store and to each restored one. It is called before raft starts.
+func (f *FSM) KeepHistory(keyBytes int, valuePrefixes ...string) {
+	f.prepare = func(s *state.Store) { s.KeepHistory(keyBytes, valuePrefixes...) }
 	f.prepare(f.store.Load())
 }
 

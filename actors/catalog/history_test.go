@@ -17,7 +17,7 @@ const writerAccessor, writerSecret = "bbbbbbbb-0000-0000-0000-000000000001", "bb
 // withWriter returns an FSM with a history of keys, and with a token.
 func withWriter(t testing.TB, keyBytes int) *testFSM {
 	a := newTestFSM(t)
-	a.KeepHistory(keyBytes)
+	a.KeepHistory(keyBytes, "k")
 	token := &wire.ACLToken{AccessorID: writerAccessor, SecretID: writerSecret, Description: "CI"}
 	if err := a.apply(wire.ACLTokenSetRequestType, &wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{token}}); err != nil {
 		t.Fatal(err)

@@ -83,7 +83,7 @@ func asHTTPError(err error) *httpError {
 	}
 	e = newError(http.StatusInternalServerError, err.Error())
 	switch {
-	case errors.Is(err, messages.ErrInvalidUpdate):
+	case errors.Is(err, messages.ErrInvalidUpdate), errors.Is(err, endpoint.ErrValuesNotKept):
 		e.status = http.StatusBadRequest
 	case errors.Is(err, endpoint.ErrTokenUnchecked):
 		e.status, e.retry, e.text = http.StatusServiceUnavailable, true, wire.TextFrom(err, endpoint.ErrTokenUnchecked)

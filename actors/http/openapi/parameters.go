@@ -127,7 +127,7 @@ func queryParameters() map[string]parameter { //nolint:funlen // a table
 		"kv.since":    text("With `recurse`, returns only the changes since this `Cursor` of the previous response, and blocks if `wait` is set. `0` starts a listing."),
 		"kv.limit":    number("With `since`, the most keys in one response. The default and the maximum are 10,000."),
 		"history.key": text("The key, or with `recurse` the prefix."),
-		"values":      flag("Includes the values."),
+		"values":      flag("Includes the values. The key must have a prefix that is listed in limits.kv_history_prefixes."),
 
 		"event.node":    text("A regular expression for the nodes that receive the event."),
 		"event.service": text("A regular expression for the services whose nodes receive the event."),

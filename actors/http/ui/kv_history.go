@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -10,6 +11,9 @@ import (
 )
 
 const historyPath = "/v1/kv-history"
+
+// errValuesNotKept matches endpoint.ErrValuesNotKept.
+var errValuesNotKept = wire.NewError("previous values are not kept")
 
 // versions returns the versions of a key without their values, the newest first. It returns none if the servers keep none.
 func (r *pageRequest) versions(name string) (all []wire.KeyVersion) {
@@ -32,6 +36,7 @@ type historyView struct {
 	Name     string
 	Versions []wire.KeyVersion // the newest first
 	Values   bool              // the user may see earlier values
+	Unlisted string            // the prefix that the servers would have to list to keep earlier values; empty: they do, or it is not known
 	Index    uint64            // ModifyIndex of the key now; 0: it is deleted
 
 	Chosen  *wire.KeyVersion
@@ -45,7 +50,11 @@ func keyHistory(r *pageRequest) (any, error) {
 	_, name := kvTarget(r.http)
 	view := historyView{Name: name, Values: true}
 	err := r.read(&view.Versions, historyPath, "", "key", name, "values", "")
-	if lacking(err) != nil {
+	if errors.Is(err, errValuesNotKept) {
+		folder, _ := splitKey(name)
+		view.Unlisted = cmp.Or(folder, name)
+	}
+	if lacking(err) != nil || view.Unlisted != "" {
 		view.Values, err = false, r.read(&view.Versions, historyPath, "", "key", name)
 	}
 	switch {

@@ -83,7 +83,7 @@ func (r *pageRequest) noKey(name string) error {
 		Text: "It does not exist, or you lack permission to read it.", Remedy: "The page shows the key as soon as it exists.",
 	}
 	if w := lastWrite(r.versions(name)); w != nil && w.Deleted {
-		p.Text, p.Next = "It was deleted "+ago(w.Time)+".", &menuEntry{Name: "See its history, or restore it", Link: r.Key(name, kvHistory)}
+		p.Text, p.Next = "It was deleted "+ago(w.Time)+".", &menuEntry{Name: "See its history", Link: r.Key(name, kvHistory)}
 	}
 	if strings.ContainsRune(name, '\ufffd') {
 		p.Remedy = "If the name has bytes that are not UTF-8, lists show each of them as \ufffd. Such a key can be read on the command line:"

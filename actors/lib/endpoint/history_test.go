@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -21,7 +22,7 @@ func (keyReader) Allows(r acl.Right) bool {
 
 func TestKeyHistoryRights(t *testing.T) {
 	s := testStore(t)
-	s.KeepHistory(1 << 20)
+	s.KeepHistory(1<<20, "a/")
 	write(t, s, func(tx *state.Tx) error {
 		return tx.ACLTokenSet(&wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{{AccessorID: idA, SecretID: idSess, Description: "CI"}}})
 	})
@@ -38,6 +39,9 @@ func TestKeyHistoryRights(t *testing.T) {
 	}{
 		{acl.Everything, wire.KeyHistoryRequest{Key: "a/1", Values: true}, "a/1=new by CI;a/1=v;"},
 		{acl.Everything, wire.KeyHistoryRequest{Recurse: true, Values: true}, "secret/x= by CI;a/1= by CI;"},
+		{acl.Everything, wire.KeyHistoryRequest{Key: "secret/x"}, "secret/x= by CI;secret/x=;"},
+		{acl.Everything, wire.KeyHistoryRequest{Key: "secret/x", Values: true}, "not kept"},
+		{keyReader{}, wire.KeyHistoryRequest{Key: "secret/x", Values: true}, "denied"},
 		{allowOnly{"a/1": true}, wire.KeyHistoryRequest{Key: "a/1", Values: true}, "a/1=new;a/1=v;"},
 		{keyReader{}, wire.KeyHistoryRequest{Key: "a/1"}, "a/1=;a/1=;"},
 		{keyReader{}, wire.KeyHistoryRequest{Key: "a/1", Values: true}, "denied"},
@@ -46,7 +50,9 @@ func TestKeyHistoryRights(t *testing.T) {
 	} {
 		var reply wire.KeyHistory
 		got := ""
-		if err := kvHistory(&Env{View: s.View(), Rights: tt.rights}, &tt.args, &reply); err != nil {
+		if err := kvHistory(&Env{View: s.View(), Rights: tt.rights}, &tt.args, &reply); errors.Is(err, ErrValuesNotKept) {
+			got = "not kept"
+		} else if err != nil {
 			got = "denied"
 		}
 		for _, v := range reply.Versions {

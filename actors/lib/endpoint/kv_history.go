@@ -1,12 +1,18 @@
 package endpoint
 
 import (
+	"fmt"
+
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // maxChangedKeys is how many keys the history of a prefix names.
 const maxChangedKeys = 200
+
+// ErrValuesNotKept rejects a request for previous values that the server has discarded. If the response only omitted them, a client would
+// take them for empty values, and might restore one.
+var ErrValuesNotKept = wire.NewError("previous values are not kept")
 
 // KVHistory returns the last versions of a key, or the last changes below a prefix. Consul has no such method.
 //
@@ -41,6 +47,10 @@ func keyVersions(env *Env, args *wire.KeyHistoryRequest, reply *wire.KeyHistory)
 	}
 	if err := env.may(right); err != nil {
 		return err
+	}
+	if args.Values && !env.View.KeepsValues(args.Key) {
+		return fmt.Errorf("%w for %.200q: omit the values parameter to get times and authors. To keep values from now on, "+
+			"add a prefix of the key to limits.kv_history_prefixes on every server, and restart them", ErrValuesNotKept, args.Key)
 	}
 	reply.Versions = env.View.KeyVersions(env.Watch, args.Key)
 	return nil

@@ -12,9 +12,10 @@ type history struct {
 	health healthHistory
 }
 
-// KeepHistory makes the store record instance health changes, and up to keyBytes of earlier key versions. Call it before the first write.
-func (s *Store) KeepHistory(keyBytes int) {
-	s.history = history{keys: keyHistory{limit: keyBytes}, health: healthHistory{on: true}}
+// KeepHistory makes the store record instance health changes, and up to keyBytes of key changes. Those include the previous value only if
+// the key has one of valuePrefixes. Call it before the first write.
+func (s *Store) KeepHistory(keyBytes int, valuePrefixes ...string) {
+	s.history = history{keys: keyHistory{limit: keyBytes, valuePrefixes: valuePrefixes}, health: healthHistory{on: true}}
 }
 
 // origin says when and by whom a write was made.

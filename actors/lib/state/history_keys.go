@@ -23,27 +23,50 @@ const (
 // or, if there is none, in the table.
 type keyChange struct {
 	key    string
-	before *wire.DirEntry // nil: the write has created the key
+	before keyState // zero: the write has created the key
 	index  uint64
 	at     int64 // Unix time in milliseconds
 	author wire.Author
 }
 
 func (c *keyChange) size() int {
-	n := keyChangeBytes + len(c.key) + len(c.author.Description)
-	if c.before != nil {
-		n += len(c.before.Key) + len(c.before.Value)
+	return keyChangeBytes + len(c.key) + len(c.author.Description) + len(c.before.value)
+}
+
+// keyState is one version of a key. It does not point to the entry, which would keep the value in memory.
+type keyState struct {
+	exists       bool
+	index, flags uint64
+	size         int
+	value        []byte // nil if it is not kept
+}
+
+func keyStateOf(e *wire.DirEntry) keyState {
+	if e == nil {
+		return keyState{}
 	}
-	return n
+	return keyState{exists: true, index: e.ModifyIndex, flags: e.Flags, size: len(e.Value), value: e.Value}
+}
+
+func (s keyState) version(key string) wire.KeyVersion {
+	return wire.KeyVersion{Key: key, Index: s.index, Deleted: !s.exists, Size: s.size, Flags: s.flags, Value: s.value}
 }
 
 // keyHistory holds recent key changes, oldest first. If it contains a change, it also contains all later changes to that key.
 type keyHistory struct {
-	changes      []keyChange
-	bytes, limit int
+	changes       []keyChange
+	bytes, limit  int
+	valuePrefixes []string
 
 	writer *wire.ACLToken // caches the last writer's token, which the next write probably uses; reset when any token changes
 }
+
+func (h *keyHistory) keepsValues(key string) bool {
+	return slices.ContainsFunc(h.valuePrefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+}
+
+// KeepsValues reports whether the history of a key includes its previous values.
+func (v *View) KeepsValues(key string) bool { return v.history.keys.keepsValues(key) }
 
 // keyChanged records a write that replaces one version of a key with another. Either may be nil. Locking alone creates no version.
 func (tx *Tx) keyChanged(key string, before, after *wire.DirEntry) {
@@ -51,8 +74,11 @@ func (tx *Tx) keyChanged(key string, before, after *wire.DirEntry) {
 		before != nil && after != nil && before.Flags == after.Flags && bytes.Equal(before.Value, after.Value) {
 		return
 	}
-	c := keyChange{key: key, before: before, index: tx.idx, at: tx.origin.at.UnixMilli(), author: tx.author()}
+	c := keyChange{key: key, before: keyStateOf(before), index: tx.idx, at: tx.origin.at.UnixMilli(), author: tx.author()}
 	h := &tx.history.keys
+	if !h.keepsValues(key) {
+		c.before.value = nil
+	}
 	h.changes = append(h.changes, c)
 	if h.bytes += c.size(); h.bytes > h.limit {
 		h.shrink()
@@ -98,27 +124,20 @@ func (h *keyHistory) shrink() {
 	h.changes = kept
 }
 
-// version returns the version that the change created. after is nil if the change deleted the key.
-func (c *keyChange) version(after *wire.DirEntry) wire.KeyVersion {
-	v := wire.KeyVersion{Key: c.key, Deleted: true}
-	if after != nil {
-		v = versionOf(after)
-	}
-	v.Index, v.Time, v.Created = c.index, time.UnixMilli(c.at).UTC(), c.before == nil
+// version returns the version that the change created.
+func (c *keyChange) version(after keyState) wire.KeyVersion {
+	v := after.version(c.key)
+	v.Index, v.Time, v.Created = c.index, time.UnixMilli(c.at).UTC(), !c.before.exists
 	if author := c.author; author.AccessorID != "" {
 		v.Author = &author
 	}
 	return v
 }
 
-func versionOf(e *wire.DirEntry) wire.KeyVersion {
-	return wire.KeyVersion{Key: e.Key, Index: e.ModifyIndex, Size: len(e.Value), Flags: e.Flags, Value: e.Value}
-}
-
 // KeyVersions returns the versions of a key, the newest first. The last one has no time if its write is not remembered.
 func (v *View) KeyVersions(ws memdb.WatchSet, key string) (all []wire.KeyVersion) {
-	_, e := v.KVSGet(ws, key)
-	changes := v.history.keys.changes
+	_, current := v.KVSGet(ws, key)
+	e, changes := keyStateOf(current), v.history.keys.changes
 	for i := len(changes) - 1; i >= 0 && len(all) < maxKeyChanges; i-- {
 		c := &changes[i]
 		if c.key != key {
@@ -129,8 +148,8 @@ func (v *View) KeyVersions(ws memdb.WatchSet, key string) (all []wire.KeyVersion
 		}
 		e = c.before
 	}
-	if e != nil && (len(all) == 0 || e.ModifyIndex < all[len(all)-1].Index) {
-		all = append(all, versionOf(e))
+	if e.exists && (len(all) == 0 || e.index < all[len(all)-1].Index) {
+		all = append(all, e.version(key))
 	}
 	return all
 }
@@ -146,7 +165,7 @@ func (v *View) ChangedKeys(ws memdb.WatchSet, prefix string) iter.Seq[wire.KeyVe
 				continue
 			}
 			seen[c.key] = true
-			if !yield(c.version(first[wire.DirEntry](v.tx, tableKVs, byID, c.key))) {
+			if !yield(c.version(keyStateOf(first[wire.DirEntry](v.tx, tableKVs, byID, c.key)))) {
 				return
 			}
 		}

@@ -13,7 +13,7 @@ import (
 // remembering returns a store with a history.
 func remembering(t testing.TB, keyBytes int) *fixture {
 	f := newFixture(t)
-	f.KeepHistory(keyBytes)
+	f.KeepHistory(keyBytes, "")
 	return f
 }
 
@@ -58,8 +58,23 @@ func TestKeyVersions(t *testing.T) {
 
 	f = newFixture(t).set("k", "a").set("k", "b")
 	equal(t, "without a history", versions(f.View(), "k"), "b@2")
-	f.KeepHistory(1 << 20) // as after a snapshot
+	f.KeepHistory(1<<20, "") // as after a snapshot
 	equal(t, "a value from before the history", versions(f.set("k", "c").View(), "k"), "c@3 b@2")
+}
+
+func TestValuesAreKeptOnlyUnderListedPrefixes(t *testing.T) {
+	f := newFixture(t)
+	f.KeepHistory(1<<20, "config/", "flag")
+	for key, listed := range map[string]bool{"config/a": true, "flags/a": true, "config": false, "Config/a": false, "secret/config/a": false} {
+		at := f.idx
+		f.set(key, "old").set(key, "older").do(func(tx *Tx) { tx.KVSDeleteTree(key) }).set(key, "new")
+		want := "+new@%d -@%d @%d +@%d"
+		if listed {
+			want = "+new@%d -@%d older@%d +old@%d"
+		}
+		equal(t, key, versions(f.View(), key), fmt.Sprintf(want, at+4, at+3, at+2, at+1))
+		equal(t, "size of the deleted value", f.View().KeyVersions(nil, key)[2].Size, len("older"))
+	}
 }
 
 func TestKeyHistoryHasItsLimit(t *testing.T) {

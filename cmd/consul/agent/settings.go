@@ -70,6 +70,8 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 		WAN:           rt.WAN,
 		Encrypt:       rt.EncryptConfig,
 		Sockets:       rt.UnixSockets,
+
+		KeyHistoryPrefixes: rt.Limits.KVHistoryPrefixes,
 		ServerRPC: supervisor.ServerRPC{
 			Bind: rt.ServerBind, Advertise: rt.ServerAdvertise, AlsoLoopback: rt.ServerLoopback,
 			MaxConnsPerClient: rpcMaxConns(rt), HandshakeTimeout: rt.Limits.RPCHandshakeTimeout,

@@ -25,6 +25,7 @@ type Limits struct {
 	KVHistorySize        int                    `config:"kv_history_size"`   // bytes
 	TxnMaxReqLen         int                    `config:"txn_max_req_len"`   // bytes; the limit is KVMaxValueSize if that is more
 	TxnMaxOps            int                    `config:"txn_max_ops"`       // 1 to wire.MaxTxnOps
+	KVHistoryPrefixes    []string               `config:"kv_history_prefixes"`
 }
 
 // requestLimits checks the limits of requests, and what the files register against them. Consul accepts a rate of 0, and then refuses every request.

@@ -187,6 +187,7 @@ var table = []Key{
 	{"limits.https_handshake_timeout", Duration, "5s", Supported | Positive | Lenient, "timeout for the HTTPS handshake"},
 	{"limits.kv_max_value_size", Count, "524288", Supported, "maximum size of a KV value in bytes"},
 	{"limits.http_max_request_body_size", Count, "1048576", Supported | Positive | Lenient, "maximum size in bytes of request bodies other than KV values, transactions and snapshots"},
+	{"limits.kv_history_prefixes", Texts, "", Supported, "key prefixes whose history includes overwritten and deleted values, which any caller with `key:write` can read; `\"\"` matches every key"},
 	{"limits.kv_history_size", Count, "8388608", Supported, "bytes of memory each server uses for previous versions of keys; 0 disables KV history"},
 	{"limits.request_memory", Count, "0", Supported, "total bytes that large requests and responses may use; 0 means a quarter of memory, up to 256 MiB"},
 	{"limits.txn_max_req_len", Count, "524288", Supported, "maximum transaction size in bytes, excluding base64 overhead; never less than `kv_max_value_size`"},

@@ -24,7 +24,10 @@ func newKVDeleteCommand(ui cli.UI) cli.Command {
 		About: `
 Deletes a key or, with -recurse, all keys with a prefix. Deleting a key that
 does not exist is not an error. An empty prefix requires -recurse, and deletes
-all keys.`,
+all keys.
+
+The key history keeps a deleted value only if the servers list a prefix of its
+key, as in limits { kv_history_prefixes = ["app/"] }.`,
 		Example: `
 $ consul kv delete app/port
 Success! Deleted key: app/port

@@ -14,7 +14,13 @@ func newKVCommand(ui cli.UI) cli.Command {
 		Summary: "Read and write the KV store",
 		About: `
 Reads, writes and deletes keys in the KV store, individually or by prefix, and
-exports and imports them as JSON.`,
+exports and imports them as JSON.
+
+The servers record when and by whom each key was changed, but discard overwritten
+and deleted values. To keep them under a prefix, so that the web interface can
+undo a change, add this to every server's configuration, and restart them:
+
+    limits { kv_history_prefixes = ["app/"] }`,
 		Example: `
 $ consul kv put app/port 8080
 Success! Data written to: app/port

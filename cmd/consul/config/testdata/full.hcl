@@ -193,6 +193,7 @@ limits {
   grpc_max_conns_per_client = 150
   https_handshake_timeout = "5s"
   kv_max_value_size = 524288
+  kv_history_prefixes = ["config/"]
   kv_history_size = 1048576
   txn_max_req_len = 524288
   txn_max_ops = 500

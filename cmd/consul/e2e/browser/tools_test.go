@@ -14,7 +14,7 @@ import (
 // TestTools does what Consul's interface cannot, in one browser.
 func TestTools(t *testing.T) {
 	t.Parallel()
-	a := start(t, "-hcl", accessControl)
+	a := start(t, "-hcl", accessControl, "-hcl", `limits { kv_history_prefixes = ["app/"] }`)
 	client := a.Manager()
 	register(t, a, "web", api.HealthPassing, "") // on a node without an agent
 	b := open(t, a)

@@ -39,7 +39,7 @@ const managementToken = "0a0a0a0a-0000-4000-8000-000000000001"
 
 const serverConfig = `
 	acl { enabled = true, default_policy = "deny", tokens { agent = "` + managementToken + `" } }
-	limits { kv_history_size = 65536 }
+	limits { kv_history_size = 65536, kv_history_prefixes = ["a/"] }
 	encrypt = "AAAAAAAAAAAAAAAAAAAAAA=="
 	telemetry { prometheus_retention_time = "1m" }
 	performance { raft_multiplier = 1 }`
