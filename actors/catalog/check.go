@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/state"
 )
@@ -44,12 +45,13 @@ func (f *FSM) CheckSnapshot(r io.Reader) (restore func(io.Reader) (bool, error),
 	}, missing, nil
 }
 
-// missingRecords returns the running cluster's credentials, and the system metadata without which no write may be applied.
+// missingRecords returns the running cluster's credentials and mesh CA, and the system metadata without which no write may be applied.
 func (f *FSM) missingRecords(saved *state.View) ([]byte, error) {
 	amendment, err := enroll.Restore(f.View(), saved, time.Now())
 	if err != nil {
 		return nil, fmt.Errorf("keep the cluster's credentials: %w", err)
 	}
+	connectca.KeepNewer(amendment, f.View(), saved)
 	for _, e := range saved.MissingMetadata(f.VirtualIPs) {
 		amendment.Metadata = append(amendment.Metadata, *e)
 	}

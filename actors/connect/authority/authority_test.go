@@ -166,27 +166,6 @@ func TestPromotionWithoutRoot(t *testing.T) {
 	})
 }
 
-// TestRestore restores a snapshot from before a rotation, on either side.
-func TestRestore(t *testing.T) {
-	for _, name := range []string{"dc1", "dc2"} {
-		t.Run(name, func(t *testing.T) {
-			pair(t, func(w *world, dc1, dc2 *datacenter) {
-				d := w.all[name]
-				restore := d.snapshot()
-				dc1.rotate()
-				before := w.connected(1, time.Minute, nil, dc1, dc2)
-				index := d.index.Load()
-				restore()
-				w.connected(1, time.Second, before, dc1, dc2)
-				dc2.follows(dc1)
-				if got := d.ca().Active().ModifyIndex; got <= index {
-					t.Errorf("the roots have the index %d, and agents have seen %d", got, index)
-				}
-			})
-		})
-	}
-}
-
 // TestProviderState covers the official client's tests, which write a provider state with the configuration and read it back.
 func TestProviderState(t *testing.T) {
 	pair(t, func(_ *world, dc1, _ *datacenter) {

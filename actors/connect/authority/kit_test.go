@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -101,11 +102,7 @@ func (w *world) start(name, primary string, settings map[string]any) *datacenter
 	if d.ca().Config == nil {
 		first, err := connectca.First("", provider, settings, primary != name, time.Now())
 		w.must(err)
-		for _, step := range connectca.Steps(new(connectca.State), first) {
-			entry, err := wire.Encode(wire.ConnectCARequestType, step)
-			w.must(err)
-			d.fsm.Apply(&hraft.Log{Index: d.index.Add(1), Data: entry})
-		}
+		d.initialize(first)
 	}
 	d.term++
 	d.status.Publish(&messages.RaftStatus{State: messages.Leader, LeaderID: "me", Ready: true, Term: d.term})
@@ -126,6 +123,15 @@ func (w *world) start(name, primary string, settings map[string]any) *datacenter
 		},
 	}))
 	return d
+}
+
+// initialize writes a new datacenter's CA.
+func (d *datacenter) initialize(first *connectca.State) {
+	for _, step := range connectca.Steps(new(connectca.State), first) {
+		entry, err := wire.Encode(wire.ConnectCARequestType, step)
+		d.must(err)
+		d.fsm.Apply(&hraft.Log{Index: d.index.Add(1), Data: entry})
+	}
 }
 
 // stop ends the leadership, and cuts the datacenter off.
@@ -238,13 +244,21 @@ func (d *datacenter) follows(primary *datacenter) {
 	}
 }
 
-// snapshot returns a function that restores the current state.
-func (d *datacenter) snapshot() (restore func()) {
+// snapshot returns a function that restores the current state in a datacenter, as an operator would.
+func (d *datacenter) snapshot() (restore func(in *datacenter)) {
 	snapshot, err := d.fsm.Snapshot()
 	d.must(err)
 	saved := new(sink)
 	d.must(snapshot.Persist(saved))
-	return func() { d.must(d.fsm.Restore(saved)) }
+	index := d.index.Load()
+	return func(in *datacenter) {
+		_, missing, err := in.fsm.CheckSnapshot(bytes.NewReader(saved.Bytes()))
+		d.must(err)
+		records, err := missing()
+		d.must(err)
+		in.index.Store(max(in.index.Load(), index) + 1)
+		d.must(in.fsm.Restore(io.NopCloser(bytes.NewReader(slices.Concat(saved.Bytes(), records)))))
+	}
 }
 
 type sink struct{ bytes.Buffer }

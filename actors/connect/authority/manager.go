@@ -3,6 +3,7 @@ package authority
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,7 +30,7 @@ const (
 )
 
 // caManager changes the CA during one leadership term. Its methods block. The actor runs reconcile and configure on goroutines, one
-// at a time; signInVault runs concurrently with them, and uses only Config, vault and installed.
+// at a time; signInVault runs concurrently with them, and uses only Config, vault, installed and revoked.
 type caManager struct {
 	Config
 	log   *zap.Logger
@@ -38,6 +39,8 @@ type caManager struct {
 
 	// installed has the latest signer that this leader gave to Vault, which signs with it before the state is written.
 	installed atomic.Pointer[connectca.State]
+	// revoked holds the latest signer that Vault's root path has revoked. The intermediate path would still sign with it.
+	revoked atomic.Pointer[x509.Certificate]
 
 	trusted   trustedSince
 	nextCheck time.Time         // when the next check is due
@@ -50,6 +53,7 @@ type caManager struct {
 
 	store  <-chan struct{} // the state's Abandoned channel at the last check
 	active string          // the ID of its active root
+	index  uint64          // at which its CA last changed
 }
 
 func newCAManager(cfg Config, log *zap.Logger, term *leading.Term) *caManager {
@@ -87,13 +91,14 @@ func (m *caManager) repaired(was *connectca.State, store <-chan struct{}) *conne
 	if active == nil {
 		return was
 	}
-	restored := m.store != nil && m.store != store && m.active != active.ID
-	m.store, m.active = store, active.ID
+	index := max(active.ModifyIndex, was.Config.ModifyIndex)
+	restored := m.store != nil && m.store != store && (m.active != active.ID || index < m.index)
+	m.store, m.active, m.index = store, active.ID, index
 	if !restored {
 		return was.Unstaged()
 	}
-	// The snapshot has brought back an earlier root with its old index. Rewrite it, because agents and other datacenters are
-	// blocking on a higher one.
+	// The restored CA has an index from the snapshot. Rewrite it, because agents and other datacenters are blocking on a higher one,
+	// and the next restore compares it with its snapshot's.
 	is, again := *was, *active
 	is.Roots = slices.Clone(was.Roots)
 	is.Roots[slices.Index(is.Roots, active)] = &again
@@ -119,7 +124,7 @@ func (m *caManager) needsSigner(ctx context.Context, ca *connectca.State, v *vau
 		if err != nil {
 			return false, err
 		}
-		usable = found && !m.stillFails(ctx, ca, v)
+		usable = found && !m.isRevoked(ca) && !m.stillFails(ctx, ca, v)
 	}
 	due, expires := ca.RenewAt()
 	if !usable || !expires {

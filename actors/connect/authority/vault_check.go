@@ -2,6 +2,7 @@ package authority
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -56,6 +57,31 @@ func (m *caManager) checkVault(ctx context.Context, force bool) error {
 	v.probed, m.history = ca.Active().SigningKeyID, signerHistory{}
 	m.setUnmet(slices.Concat(unmet, ca.UnmetInVault(m.secondary()), v.UnmetNamespaces(ctx)))
 	return nil
+}
+
+var errRevoked = errors.New("the mesh intermediate certificate was revoked in Vault, and is not replaced yet; see `consul connect ca status`")
+
+// checkRevocation records whether Vault's root path has revoked the signer. No request would fail, because the intermediate path does
+// not know about it.
+func (m *caManager) checkRevocation(ctx context.Context, v *vaultProvider) error {
+	ca := endpoint.CAState(m.View())
+	signer := ca.Signer()
+	if signer == nil || m.isRevoked(ca) {
+		return nil
+	}
+	revoked, err := v.IsRevoked(ctx, signer)
+	if revoked {
+		m.revoked.Store(signer)
+		v.probed = ""
+		m.log.Warn("the mesh intermediate certificate was revoked in Vault; no certificates are issued until it is replaced")
+	}
+	return err
+}
+
+// isRevoked reports whether a check has found the signer revoked.
+func (m *caManager) isRevoked(ca *connectca.State) bool {
+	revoked := m.revoked.Load()
+	return revoked != nil && revoked.Equal(ca.Signer())
 }
 
 // stillFails gives a signer that is due for replacement a last test, because the cause may have been repaired since the previous check.

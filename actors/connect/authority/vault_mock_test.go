@@ -42,9 +42,11 @@ type mockEngine struct {
 	usual   string        // the default issuer
 	role    time.Duration // its max_ttl; 0 if it does not exist
 	maxTTL  time.Duration
-	ttl     time.Duration // default_lease_ttl
-	revoked string        // an issuer that does not sign
-	strict  bool          // leaf_not_after_behavior is always_enforce_err
+	ttl     time.Duration       // default_lease_ttl
+	revoked string              // an issuer that does not sign
+	crl     []*x509.Certificate // revoked certificates, which other engines still sign with
+	chain   string              // optional: the response for ca_chain
+	strict  bool                // leaf_not_after_behavior is always_enforce_err
 }
 
 // mockDefaultTTL is Vault's default and maximum lifetime in a mount that was not tuned.
@@ -144,6 +146,10 @@ func (v *mockVault) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case rest == "root/sign-intermediate" && e.strict && in.TTL != "" && got(time.ParseDuration(in.TTL)) > time.Until(e.issuers[e.usual].cert.NotAfter):
 		w.WriteHeader(http.StatusBadRequest)
 		out = object{"errors": []string{"cannot satisfy request, as TTL would result in notAfter that is beyond the expiration of the CA certificate"}}
+	case rest == "root/sign-self-issued" && strings.Count(in.Certificate, "BEGIN") != 1:
+		w.WriteHeader(http.StatusBadRequest)
+	case rest == "ca_chain" && e.chain != "":
+		_, _ = io.WriteString(w, e.chain)
 	case strings.HasPrefix(rest, "key/") && e.usesKey(strings.TrimPrefix(rest, "key/")):
 		w.WriteHeader(http.StatusBadRequest)
 	case path == v.lose:
@@ -206,6 +212,12 @@ func (v *mockVault) answer(e *mockEngine, method, path string, in *mockRequest) 
 		e.usual = in.Default
 	case path == "config/issuers":
 		return object{"default": e.usual}
+	case kind == "cert":
+		for _, cert := range e.crl {
+			if id == strings.ReplaceAll(fmt.Sprintf("% x", cert.SerialNumber.Bytes()), " ", ":") {
+				return object{"certificate": pemOf("CERTIFICATE", cert.Raw), "revocation_time": 1}
+			}
+		}
 	case kind == "issuer" && method == http.MethodGet:
 		return object{"key_id": e.issuers[id].key, "certificate": pemOf("CERTIFICATE", e.issuers[id].cert.Raw)}
 	case method == http.MethodDelete:

@@ -1,6 +1,8 @@
 package authority
 
 import (
+	"crypto/rand"
+	"crypto/x509"
 	"net/http"
 	"strings"
 	"testing"
@@ -214,4 +216,76 @@ func TestFailingSignerEndsTheWaitForOtherDatacenters(t *testing.T) {
 	v.revoke("one")
 	dc1.check(maxFailedChecks + 1)
 	dc1.logged(1, "once the proxies have received it")
+}
+
+// revokeAtRoot puts a certificate on a root path's CRL.
+func (v *mockVault) revokeAtRoot(path string, cert *x509.Certificate) {
+	v.with(func() { v.engines[path].crl = append(v.engines[path].crl, cert) })
+}
+
+func TestSignerRevokedAtTheRootIsReplaced(t *testing.T) {
+	v, w := newMockVault(t), newWorld(t, "dc1", "dc2")
+	dc1 := w.startWithVault(v, "dc1", nil)
+	dc2 := w.start("dc2", "dc1", object{"provider": "vault", "address": v.url, "token": "given", "root_pki_path": "dc1", "intermediate_pki_path": "two"})
+	dc2.awaitRootOf(dc1)
+	before := w.sidecars(nil, dc1, dc2)
+	for d, other := range map[*datacenter]*datacenter{dc1: dc2, dc2: dc1} {
+		revoked, valid := d.ca().Signer(), other.ca().Signer()
+		v.revokeAtRoot("dc1", revoked)
+		d.works()
+		other.works()
+		if d.ca().Signer().Equal(revoked) || !other.ca().Signer().Equal(valid) {
+			t.Errorf("only the signer of %s must be replaced", d.name)
+		}
+	}
+	w.sidecars(before, dc1, dc2)
+}
+
+func TestRevokedSignerStopsWithoutReplacement(t *testing.T) {
+	v, w := newMockVault(t), newWorld(t, "dc1")
+	dc1 := w.startWithVault(v, "dc1", nil)
+	v.reject("sign-intermediate", http.StatusForbidden)
+	v.revokeAtRoot("dc1", dc1.ca().Signer())
+	if got := dc1.check(1); !strings.Contains(got, "sign-intermediate with 403") {
+		t.Errorf("the status is %q, want the denied path", got)
+	}
+	if _, err := dc1.sidecar(); err == nil || !strings.Contains(err.Error(), "was revoked") {
+		t.Errorf("signing returned %v, want the revocation", err)
+	}
+	v.reject("", 0)
+	dc1.works()
+}
+
+// TestUnknownRevocationKeepsTheSigner covers a root path that does not know the signer, is hidden, or is failing.
+func TestUnknownRevocationKeepsTheSigner(t *testing.T) {
+	v, w := newMockVault(t), newWorld(t, "dc1")
+	dc1 := w.startWithVault(v, "dc1", nil)
+	signer := dc1.ca().Signer()
+	for status, fails := range map[int]bool{http.StatusNotFound: false, http.StatusForbidden: false, http.StatusInternalServerError: true} {
+		v.reject("dc1/cert/", status)
+		if got := dc1.check(maxFailedChecks + 1); got != "" != fails || !dc1.ca().Signer().Equal(signer) {
+			t.Errorf("with %d, the status is %q, or the signer was replaced", status, got)
+		}
+		w.sidecars(nil, dc1)
+	}
+}
+
+func TestReissuedRootIsCrossSigned(t *testing.T) {
+	v, w := newMockVault(t), newWorld(t, "dc1")
+	dc1 := w.startWithVault(v, "dc1", nil)
+	before := w.sidecars(nil, dc1)
+	v.addRoot("new", "9000h")
+	v.with(func() {
+		e := v.engines["new"]
+		first := e.issuers[e.usual]
+		longer, key := *first.cert, e.keys[first.key]
+		longer.SerialNumber, longer.NotAfter = nil, longer.NotAfter.Add(time.Hour)
+		reissued := pemOf("CERTIFICATE", got(x509.CreateCertificate(rand.Reader, &longer, &longer, key.Public(), key)))
+		e.usual, e.chain = v.newIssuer(e, reissued), reissued+"\n"+pemOf("CERTIFICATE", first.cert.Raw)
+	})
+	w.must(dc1.change(object{"RootPKIPath": "new"}))
+	if got := strings.Count(dc1.ca().Active().RootCert, "BEGIN"); got != 2 {
+		t.Errorf("the active root has %d certificates, want both", got)
+	}
+	w.sidecars(before, dc1)
 }

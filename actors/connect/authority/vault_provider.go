@@ -82,7 +82,10 @@ func (m *caManager) provider(ctx context.Context, config *wire.CAConfiguration) 
 	if v == nil {
 		return nil, err
 	}
-	return v, m.prepare(ctx, v)
+	if err := m.prepare(ctx, v); err != nil {
+		return v, err
+	}
+	return v, m.checkRevocation(ctx, v)
 }
 
 // prepare checks the token, renews it at half of its TTL, and sets up the intermediate path once.
@@ -164,6 +167,9 @@ func (m *caManager) signInVault(ctx context.Context, r *messages.SignInVault) (s
 // signLeaf returns a leaf certificate followed by its issuer's. That is this datacenter's own issuer or, if another cluster keeps
 // replacing the default, one under the same root.
 func (m *caManager) signLeaf(ctx context.Context, ca *connectca.State, v *vaultProvider, csrPEM string) (string, error) {
+	if m.isRevoked(ca) {
+		return "", errRevoked
+	}
 	ttl, err := ca.VaultLeafTTL(time.Now())
 	if err != nil {
 		return "", err

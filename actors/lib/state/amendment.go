@@ -13,6 +13,10 @@ type Amendment struct {
 	Tokens         []wire.ACLToken
 	Members        []Member
 	BootstrapIndex uint64 // see ACLBootstrapIndex; 0: unchanged
+
+	CARoots          []wire.CARoot
+	CAProviderStates []wire.CAConsulProviderState
+	CAConfig         *wire.CAConfiguration // nil: unchanged. It keeps its own indexes
 }
 
 // Member is a node of the catalog, with its gossip check.
@@ -41,6 +45,17 @@ func (a *Amendment) Records(index uint64) (records []byte, err error) {
 		node, check := *m.Node, *m.Check
 		node.RaftIndex, check.RaftIndex = at, at
 		add(wire.Encode(wire.RegisterRequestType, registrationOf(&node, nil, &check)))
+	}
+	for _, r := range a.CARoots {
+		r.ModifyIndex = index // CreateIndex tells a later restore which root is newer
+		add(wire.Encode(wire.ConnectCARequestType, &r))
+	}
+	for _, s := range a.CAProviderStates {
+		s.RaftIndex = at
+		add(wire.Encode(wire.ConnectCAProviderStateType, &s))
+	}
+	if a.CAConfig != nil {
+		add(wire.Encode(wire.ConnectCAConfigType, a.CAConfig))
 	}
 	if a.BootstrapIndex != 0 {
 		add(wire.Encode(wire.IndexRequestType, &indexRow{Key: bootstrapKey, Value: a.BootstrapIndex}))

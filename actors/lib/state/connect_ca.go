@@ -186,6 +186,11 @@ func (q *Queries) CAProviderState(root *wire.CARoot) (found *wire.CAConsulProvid
 	return found
 }
 
+// CAProviderStates returns all secrets of the built-in CA.
+func (q *Queries) CAProviderStates() []*wire.CAConsulProviderState {
+	return scanAll[wire.CAConsulProviderState](q.tx, tableConnectCABuiltin, byID+prefixOf)
+}
+
 func (tx *Tx) restoreCARoot(r *wire.CARoot) error {
 	if r.ID == "" {
 		return errRootID

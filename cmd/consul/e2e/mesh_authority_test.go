@@ -181,12 +181,11 @@ func TestClusterAuthority(t *testing.T) {
 			leader.Restart()
 		})
 		p.during("a restore in "+s.name, func() {
-			gone := p.awaitRoot("")
+			root := p.awaitRoot("")
 			s.mesh.must(s.client.Client().Snapshot().Restore(nil, bytes.NewReader(saved)))
-			if s == p.secondary {
-				gone = "" // it returns to the root of the primary datacenter
+			if got := p.awaitRoot(""); got != root {
+				t.Errorf("the restore has changed the root from %s to %s", root, got)
 			}
-			p.awaitRoot(gone)
 		})
 	}
 }

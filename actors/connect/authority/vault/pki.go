@@ -2,6 +2,8 @@ package vault
 
 import (
 	"context"
+	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"net/http"
@@ -216,10 +218,30 @@ func (c *Client) SignIntermediate(ctx context.Context, csrPEM string, names conn
 	return got.Certificate, err
 }
 
-// CrossSign makes the root sign another root certificate.
-func (c *Client) CrossSign(ctx context.Context, rootPEM string) (string, error) {
-	got, err := c.sign(ctx, c.root, "root/sign-self-issued", fields{"certificate": rootPEM})
+// CrossSign makes the root sign another root certificate. That may be followed by its chain, which Vault would reject.
+func (c *Client) CrossSign(ctx context.Context, chainPEM string) (string, error) {
+	root, err := agentca.Parse(chainPEM)
+	if err != nil {
+		return "", fmt.Errorf("the root certificate cannot be read: %w", err)
+	}
+	rootPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: root.Raw})
+	got, err := c.sign(ctx, c.root, "root/sign-self-issued", fields{"certificate": string(rootPEM)})
 	return got.Certificate, err
+}
+
+// IsRevoked reports whether the root path has revoked an intermediate certificate. That needs no permission. The root path does not know
+// the certificate if a different CA has signed it.
+func (c *Client) IsRevoked(ctx context.Context, cert *x509.Certificate) (bool, error) {
+	var got struct {
+		Certificate string
+		RevokedAt   int64 `json:"revocation_time"`
+	}
+	serial := strings.ReplaceAll(fmt.Sprintf("% x", cert.SerialNumber.Bytes()), " ", ":")
+	err := c.do(ctx, http.MethodGet, c.root, "cert/"+serial, nil, &got)
+	if isMissing(err) {
+		return false, nil
+	}
+	return got.RevokedAt != 0 && isCertificate(got.Certificate, cert), err
 }
 
 // UnmetNamespaces reports the namespace settings if Vault says that it is the community edition, which ignores them.

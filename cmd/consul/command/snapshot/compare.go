@@ -15,8 +15,10 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/connectca"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/migration"
 	"github.com/actor-consul/consul/messages/wire"
@@ -187,6 +189,11 @@ func compareWithServers(ctx context.Context, agent *api.Client, stale bool, arch
 	notes, err := credentialNotes(before, saved, after)
 	if unread != nil {
 		notes = []string{"Not compared; use the new servers' management token: " + unread.Error()}
+	}
+	if connectca.KeepNewer(new(state.Amendment), before, saved) {
+		now.omitMeshCA()
+		then.omitMeshCA()
+		notes = append(notes, "The servers would keep their mesh CA and its configuration, which are newer than the snapshot")
 	}
 	err = errors.Join(err, then.omitRemovedNodes(after))
 	return &preview{now, then, compareStates(now, then), lockoutWarning(before, after), notes}, err

@@ -19,12 +19,16 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// decidesAccess reports whether a record is about ACLs, a secure cluster's credentials or its members.
+// meshCATypes lists the types of the mesh CA's records.
+var meshCATypes = []wire.MessageType{wire.ConnectCARequestType, wire.ConnectCAProviderStateType, wire.ConnectCAConfigType}
+
+// decidesAccess reports whether a record is about ACLs, the mesh CA, a secure cluster's credentials or its members.
 func decidesAccess(t wire.MessageType, data any) bool {
 	if r, ok := data.(*wire.RegisterRequest); ok {
 		return r.Service == nil && (r.Check == nil || r.Check.CheckID == wire.SerfCheckID)
 	}
-	return slices.Contains([]wire.MessageType{wire.SystemMetadataRequestType, wire.ACLTokenSetRequestType, wire.ACLPolicySetRequestType, wire.ACLRoleSetRequestType}, t)
+	return slices.Contains(meshCATypes, t) ||
+		slices.Contains([]wire.MessageType{wire.SystemMetadataRequestType, wire.ACLTokenSetRequestType, wire.ACLPolicySetRequestType, wire.ACLRoleSetRequestType}, t)
 }
 
 // stateOf restores snapshot records, which have no header.
@@ -83,6 +87,11 @@ func (s *stateSummary) omitKeptMembers(then *stateSummary, after *state.View) {
 		_, kept := after.Node(nil, strings.TrimSuffix(id.name, ", check "+wire.SerfCheckID))
 		return kept != nil && enroll.Nodes.Has(after, kept.Node)
 	})
+}
+
+// omitMeshCA drops the mesh CA's records.
+func (s *stateSummary) omitMeshCA() {
+	maps.DeleteFunc(s.records, func(id recordID, _ [sha256.Size]byte) bool { return slices.Contains(meshCATypes, id.kind) })
 }
 
 // managementSecrets returns the secrets of the valid tokens with acl:write.

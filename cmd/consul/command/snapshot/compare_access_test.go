@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -81,6 +82,19 @@ func TestDryRunWarnsAboutTheLastManagementToken(t *testing.T) {
 	} {
 		if _, warnings := dryRun(t, tt.now, tt.then); !strings.Contains(warnings, tt.want) || (warnings == "") != (tt.want == "") {
 			t.Errorf("%s: the warnings are %q, want %q", name, warnings, tt.want)
+		}
+	}
+}
+
+func TestDryRunOmitsKeptMeshCA(t *testing.T) {
+	ca := func(cluster string, roots ...wire.CARoot) state.Amendment {
+		return state.Amendment{CARoots: roots, CAConfig: &wire.CAConfiguration{ClusterID: cluster}}
+	}
+	rotated := ca("a", wire.CARoot{ID: "old", RotatedOutAt: time.Now()}, wire.CARoot{ID: "new", Active: true})
+	for cluster, kept := range map[string]bool{"a": true, "b": false} {
+		out, _ := dryRun(t, rotated, ca(cluster, wire.CARoot{ID: "old", Active: true}))
+		if strings.Contains(out, "keep their mesh CA") != kept || strings.Contains(out, "ConnectCA") == kept {
+			t.Errorf("a snapshot of the cluster %s: %s", cluster, out)
 		}
 	}
 }
