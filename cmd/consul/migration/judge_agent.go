@@ -37,6 +37,7 @@ func judgeAgent(c *cluster, self selfAnswer) {
 	}
 	judgeKeys(c, self.DebugConfig)
 	judgeJoin(c, self.DebugConfig)
+	judgeKeyHistory(c, self.DebugConfig)
 	if experiments, _ := self.DebugConfig["Experiments"].([]any); slices.Contains(experiments, any("resource-apis")) {
 		c.add(Blocks, "resource API (experiments = [\"resource-apis\"])", "not supported: resources defined there have no effect",
 			"define services, intentions and the rest with the v1 HTTP API")

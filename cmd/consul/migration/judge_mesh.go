@@ -90,6 +90,7 @@ func judgeAuthority(c *cluster, answer struct{ Roots []wire.CARoot }) {
 	default:
 		c.add(Fine, subject, "the root is kept and signs as before", "")
 	}
+	judgeRetiredKeys(c)
 }
 
 // askConfigEntries asks for the config entries of each kind.

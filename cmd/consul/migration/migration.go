@@ -91,6 +91,7 @@ type cluster struct {
 	several             bool   // datacenters
 	certificates        bool   // services or client agents have certificates of the cluster
 	vault               bool   // Vault signs those certificates
+	revivesCA           bool   // a restore brings back a retired mesh CA
 	mayRefuse           bool   // see Report
 }
 
