@@ -68,7 +68,7 @@ func redirectPolicy(run *wire.CheckType) func(*http.Request, []*http.Request) er
 			return fmt.Errorf("a check with a client certificate does not follow redirects away from %s", via[0].URL.Host)
 		default:
 			drain(next.Response)
-			return withoutCredentialsInClear(next, via)
+			return withholdCredentials(next, via)
 		}
 	}
 }

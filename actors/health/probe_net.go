@@ -62,10 +62,10 @@ func httpRequest(cfg *Config, run *wire.CheckType) probe {
 	}
 }
 
-// withoutCredentialsInClear is the redirect policy of HTTP checks. A check follows a redirect from https to http, but its headers and
-// body stay behind because they may hold credentials.
-func withoutCredentialsInClear(next *http.Request, via []*http.Request) error {
-	if redirect.Downgrades(next, via) {
+// withholdCredentials is the redirect policy of HTTP checks. A check follows a redirect from https to http or to another server, but its
+// headers and body stay behind because they may hold credentials.
+func withholdCredentials(next *http.Request, via []*http.Request) error {
+	if redirect.Downgrades(next, via) || redirect.LeavesServer(next, via) {
 		next.Header = http.Header{"User-Agent": next.Header["User-Agent"], "Accept": next.Header["Accept"]}
 		next.Body, next.GetBody, next.ContentLength = nil, nil, 0
 	}

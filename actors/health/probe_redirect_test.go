@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -24,5 +25,24 @@ func TestRedirectToPlainHTTPDropsCredentials(t *testing.T) {
 	}
 	if got := httpRequest(&Config{}, check)(t.Context()); got.status != wire.HealthPassing {
 		t.Errorf("the check did not follow the redirect: %+v", got)
+	}
+}
+
+func TestCredentialsStayWithCheckedServer(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/echo", func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		_, _ = io.WriteString(w, "["+r.Header.Get("X-Api-Key")+string(body)+r.Referer()+"]")
+	})
+	own, other := httptest.NewServer(mux), httptest.NewServer(mux)
+	defer own.Close()
+	defer other.Close()
+	mux.Handle("/here", http.RedirectHandler(own.URL+"/echo", http.StatusTemporaryRedirect))
+	mux.Handle("/away", http.RedirectHandler(other.URL+"/echo", http.StatusTemporaryRedirect))
+	for path, want := range map[string]string{"/here": "[keypassword", "/away": "[]"} {
+		check := &wire.CheckType{HTTP: own.URL + path, Method: http.MethodPost, Body: "password", Header: map[string][]string{"X-Api-Key": {"key"}}}
+		if got := httpRequest(&Config{}, check)(t.Context()); got.status != wire.HealthPassing || !strings.Contains(got.output, want) {
+			t.Errorf("%s: got %+v, want %s", path, got, want)
+		}
 	}
 }

@@ -211,7 +211,7 @@ func send(ctx context.Context, r *messages.WatchRequest, index uint64, body io.R
 			req.Header.Add(name, v)
 		}
 	}
-	client := &http.Client{CheckRedirect: redirect.KeepTLS, Transport: &http.Transport{
+	client := &http.Client{CheckRedirect: checkRedirect, Transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: r.TLSSkipVerify}, //nolint:gosec // the user has set tls_skip_verify
 	}}
@@ -227,6 +227,18 @@ func send(ctx context.Context, r *messages.WatchRequest, index uint64, body io.R
 		return errors.New(resp.Status)
 	}
 	return nil
+}
+
+// checkRedirect keeps a handler's headers and the watch result from other servers. It still follows a redirect that becomes a GET,
+// which some webhook services send after they have accepted the request.
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	if code := next.Response.StatusCode; code == http.StatusTemporaryRedirect || code == http.StatusPermanentRedirect {
+		return redirect.SameServer(next, via)
+	}
+	if redirect.LeavesServer(next, via) {
+		next.Header = http.Header{}
+	}
+	return redirect.KeepTLS(next, via)
 }
 
 // tailWriter keeps the last maxOutput bytes of what is written.

@@ -21,7 +21,6 @@ import (
 	"github.com/actor-consul/consul/messages/agentrpc"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/platform"
-	"github.com/actor-consul/consul/messages/lib/redirect"
 )
 
 // HTTPCommand is a command that uses the HTTP API of a running agent, through the
@@ -98,8 +97,8 @@ func (c *HTTPCommand) Connect(cfg *api.Config) (agent *api.Client, ok bool) {
 	return agent, true
 }
 
-// NewClient is api.NewClient with a redirect policy that never sends the token from HTTPS on to plain HTTP. It rejects a foreign
-// namespace or partition in the environment, which gRPC calls and Envoy bootstrap files would otherwise drop.
+// NewClient is NewAPIClient, but rejects a foreign namespace or partition in the environment, which gRPC calls and Envoy bootstrap files
+// would otherwise drop.
 func NewClient(cfg *api.Config) (*api.Client, error) {
 	agent, err := NewAPIClient(cfg)
 	if err != nil {
@@ -108,7 +107,6 @@ func NewClient(cfg *api.Config) (*api.Client, error) {
 	if err := cmp.Or(identity.Namespace.CheckIncludes(cfg.Namespace), identity.Partition.CheckIncludes(cfg.Partition)); err != nil {
 		return nil, fmt.Errorf("%w; unset %s and %s", err, api.HTTPNamespaceEnvName, api.HTTPPartitionEnvName)
 	}
-	cfg.HttpClient.CheckRedirect = redirect.KeepTLS
 	return agent, nil
 }
 

@@ -11,10 +11,12 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lib/redirect"
 	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
-// NewAPIClient is api.NewClient, except that package textfile reads the token, CA, certificate and key files.
+// NewAPIClient is api.NewClient, except that package textfile reads the token, CA, certificate and key files, and that a
+// redirect never sends the token to plain HTTP or to another server.
 func NewAPIClient(cfg *api.Config) (_ *api.Client, err error) {
 	if cfg.Transport != nil && cfg.Transport.TLSClientConfig == nil {
 		if cfg.Transport.TLSClientConfig, err = LoadTLS(cfg.TLSConfig); err != nil {
@@ -31,7 +33,11 @@ func NewAPIClient(cfg *api.Config) (_ *api.Client, err error) {
 		cfg.Token, cfg.TokenFile = cmp.Or(token, cfg.Token), os.DevNull // without a file, the client would read the environment's
 		defer func() { cfg.TokenFile = path }()
 	}
-	return api.NewClient(cfg)
+	agent, err := api.NewClient(cfg)
+	if err == nil {
+		cfg.HttpClient.CheckRedirect = redirect.SameServer
+	}
+	return agent, err
 }
 
 // LoadTLS is api.SetupTLSConfig, except that package textfile reads the files.

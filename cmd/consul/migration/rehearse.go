@@ -45,7 +45,7 @@ type rehearsal struct {
 
 // Rehearse saves a snapshot of a cluster, restores it, and compares the two. It calls progress often. The state stays in memory.
 func Rehearse(ctx context.Context, to *api.Config, progress func(step string)) (*Verdict, error) {
-	agent, err := api.NewClient(to)
+	agent, err := cli.NewAPIClient(to)
 	if err != nil {
 		return nil, err
 	}

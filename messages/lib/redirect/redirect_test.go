@@ -25,3 +25,21 @@ func TestKeepTLS(t *testing.T) {
 		t.Error("a redirect loop is followed forever")
 	}
 }
+
+func TestSameServer(t *testing.T) {
+	for chain, same := range map[string]bool{
+		"http://a http://A:80/x": true, "http://a:8080 https://a:8443": true, "http://a http://named/x": true, "http://a https://named": true,
+		"http://a http://b": false, "http://a http://a:81": false, "http://a http://sub.a": false, "http://a https://b": false,
+		"http://a http://b http://a": false, "https://a http://a": false,
+	} {
+		var requests []*http.Request
+		for text := range strings.FieldsSeq(chain) {
+			u, _ := url.Parse(text)
+			requests = append(requests, &http.Request{URL: u, Host: "named"})
+		}
+		last := len(requests) - 1
+		if err := SameServer(requests[last], requests[:last]); (err == nil) != same {
+			t.Errorf("%s: got %v", chain, err)
+		}
+	}
+}

@@ -42,7 +42,7 @@ func apiClient(server *kubeCluster, user *kubeUser) (*http.Client, error) {
 		}
 		transport.Proxy = http.ProxyURL(proxy)
 	}
-	return &http.Client{Transport: transport, CheckRedirect: redirect.KeepTLS}, nil
+	return &http.Client{Transport: transport, CheckRedirect: redirect.SameServer}, nil
 }
 
 func (u *kubeUser) certificate() (tls.Certificate, error) {

@@ -12,7 +12,7 @@ import (
 )
 
 // Client is the default HTTP client for requests that carry credentials.
-var Client = &http.Client{CheckRedirect: redirect.KeepTLS}
+var Client = &http.Client{CheckRedirect: redirect.SameServer}
 
 // Body sends a request and returns the body of the answer, which may have at most limit bytes.
 func Body(client *http.Client, req *http.Request, limit int) ([]byte, error) {
