@@ -40,6 +40,9 @@ type TLSSection struct {
 	// VerifyServerHostname requires that the certificate of a server is one for a server of its datacenter. It implies
 	// VerifyOutgoing.
 	VerifyServerHostname bool `config:"verify_server_hostname"`
+	// AnyServerName means that verify_server_hostname is explicitly false. Otherwise a server with VerifyIncoming and a certificate for
+	// the server name requires that name from the other servers of its datacenter.
+	AnyServerName bool
 }
 
 // AutoEncrypt has the settings with which client agents get their certificates from the servers.

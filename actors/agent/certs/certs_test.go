@@ -171,9 +171,10 @@ func TestOutgoing(t *testing.T) {
 	}{
 		"own":       {func(*messages.TLSSection) {}, "dc1", "server.dc1.consul"},
 		"elsewhere": {func(*messages.TLSSection) {}, "dc2", "server.dc2.consul"},
-		"any_name":  {func(s *messages.TLSSection) { s.VerifyServerHostname = false }, "dc1", ""},
+		"any_name":  {func(s *messages.TLSSection) { s.VerifyServerHostname, s.AnyServerName = false, true }, "dc1", ""},
+		"default":   {func(s *messages.TLSSection) { s.VerifyServerHostname = false }, "dc1", "server.dc1.consul"},
 		"implied":   {func(s *messages.TLSSection) { s.VerifyOutgoing = false }, "dc1", "server.dc1.consul"},
-		"plain":     {func(s *messages.TLSSection) { s.VerifyOutgoing, s.VerifyServerHostname = false, false }, "dc1", "-"},
+		"plain":     {func(s *messages.TLSSection) { s.VerifyOutgoing, s.VerifyServerHostname = false, false }, "dc2", "-"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			section := sectionOf(ca, f)

@@ -177,7 +177,7 @@ func (k *Keychain) AuthorizeServer(state *tls.ConnectionState) error {
 
 // Outgoing returns the TLS configuration for connections to port 8300 of servers in a
 // datacenter, or nil to connect without TLS. It includes the expected server name, if
-// verify_server_hostname is set.
+// verify_server_hostname is in effect.
 func (k *Keychain) Outgoing(datacenter string) (*tls.Config, error) {
 	s := k.newest.Load()
 	switch {
@@ -185,6 +185,8 @@ func (k *Keychain) Outgoing(datacenter string) (*tls.Config, error) {
 		return nil, errNotLoaded
 	case s.awaitsAuto:
 		return nil, errAwaitsAuto
+	case s.implied && datacenter != k.datacenter:
+		return s.remote, nil
 	case s.outgoing == nil || !s.rpc.VerifyServerHostname:
 		return s.outgoing, nil
 	}

@@ -35,6 +35,8 @@ type set struct {
 
 	incoming *tls.Config // for the listener of port 8300; nil: there is no certificate
 	outgoing *tls.Config // for connections to port 8300 of other servers; nil: without TLS
+	remote   *tls.Config // like outgoing, but for other datacenters and without a server name; see implyHostname
+	implied  bool        // verify_server_hostname is in effect, but not configured
 	web      *tls.Config // for the HTTPS listener; nil: there is no certificate
 	calls    *tls.Config // for the listener for gRPC, perhaps without a certificate
 	checks   *tls.Config // for checks of services
@@ -86,6 +88,7 @@ func newSet(rpc, https, grpc *sectionFiles, r rules, now time.Time) (s *set, war
 	if err != nil {
 		return nil, nil, fmt.Errorf("tls.grpc: %w", err)
 	}
+	s.implyHostname(r)
 	s.incoming, s.outgoing, s.web, s.checks = rpcServerConfig(&s.rpc), rpcClientConfig(&s.rpc), httpsConfig(&s.https), clientConfig(&s.rpc)
 	s.calls = grpcConfig(&s.grpc)
 	s.fingerprint = fingerprint(rpc, https, grpc)

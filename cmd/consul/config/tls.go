@@ -30,6 +30,7 @@ func inheritTLS(all settings) {
 // security checks the versions and cipher suites in tls. The certs actor checks the files
 // when it reads them.
 func (r *resolver) security() {
+	r.TLS.RPC.AnyServerName = r.isSet("tls.internal_rpc.verify_server_hostname") && !r.TLS.RPC.VerifyServerHostname
 	for _, section := range []struct {
 		name string
 		*messages.TLSSection

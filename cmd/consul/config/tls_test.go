@@ -107,3 +107,14 @@ func TestHTTPSListeners(t *testing.T) {
 		t.Errorf("HTTPS listens at %v without being asked to", rt.HTTPSListeners)
 	}
 }
+
+func TestExplicitServerHostname(t *testing.T) {
+	for hcl, want := range map[string]bool{
+		`verify_outgoing = true`: false, `verify_server_hostname = true`: false,
+		`verify_server_hostname = false`: true, `tls { defaults { verify_server_hostname = false } }`: true,
+	} {
+		if got := load(t, client("-hcl", hcl)...).TLS.RPC.AnyServerName; got != want {
+			t.Errorf("%s: AnyServerName is %t", hcl, got)
+		}
+	}
+}

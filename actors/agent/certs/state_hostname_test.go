@@ -1,0 +1,47 @@
+package certs
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"testing"
+
+	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+)
+
+func TestImpliedServerHostname(t *testing.T) {
+	ca := catest.New(t, "ours")
+	server, client := ca.Server(), ca.Client()
+	for name, tt := range map[string]struct {
+		own, peer     catest.Files
+		explicitlyOff bool
+		accepted      bool
+	}{
+		"client_as_server":   {server, client, false, false},
+		"server":             {server, server, false, true},
+		"explicitly_off":     {server, client, true, true},
+		"shared_certificate": {client, client, false, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			section := sectionOf(ca, tt.own)
+			section.VerifyServerHostname, section.AnyServerName = false, tt.explicitlyOff
+			s := open(t, section)
+			actortest.AwaitReady(t, s.parent)
+			pair, err := tls.LoadX509KeyPair(tt.peer.Cert, tt.peer.Key)
+			if err != nil {
+				t.Fatal(err)
+			}
+			state := tls.ConnectionState{PeerCertificates: []*x509.Certificate{pair.Leaf}}
+			if err := s.keys.AuthorizeServer(&state); (err == nil) != tt.accepted {
+				t.Errorf("incoming: %v", err)
+			}
+			remote, err := s.keys.Outgoing("dc2") // its servers may share the certificate of dc1
+			if err != nil {
+				t.Fatal(err)
+			}
+			if err := remote.VerifyConnection(state); (err == nil) != tt.accepted {
+				t.Errorf("to another datacenter: %v", err)
+			}
+		})
+	}
+}
