@@ -269,6 +269,9 @@ func (a *api) admit(r *request, rt *route) (*verb, error) {
 	if err := a.checkAccess(r, rt); err != nil {
 		return nil, err
 	}
+	if err := r.checkForeignPage(rt); err != nil {
+		return nil, err
+	}
 	v, ok := rt.verb(r.Method)
 	if !ok && r.Method != http.MethodOptions {
 		return nil, &httpError{status: http.StatusMethodNotAllowed, text: fmt.Sprintf("method %s not allowed", r.Method), allow: rt.allow()}

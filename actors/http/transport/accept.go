@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"net"
+	"net/http"
 
 	"github.com/actor-consul/consul/actors/lib/listener"
 )
@@ -15,7 +16,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener, secure bool) error 
 			return err
 		}
 		c := &Conn{Conn: nc, server: s}
-		c.ctx = s.clients.connOpened(ctx, nc)
+		c.ctx = s.clients.connOpened(context.WithValue(ctx, http.LocalAddrContextKey, nc.LocalAddr()), nc)
 		serve := c.serve
 		if secure {
 			c.useTLS(s.tlsConfig)
