@@ -29,8 +29,8 @@ ln -s /bin/consul root/usr/local/bin/docker-entrypoint.sh
 chmod -R u=rwX,go=rX,a-st root
 chmod 1777 root/tmp root/var/tmp
 tar "${stable[@]}" -C root -cf layer .
-# The consul user writes through its group. If it owned the data directory, an agent started as root would switch to that user,
-# and lose access to the root-owned files that existing command lines mount.
+# The consul user writes through its group. If it owned the data directory, an agent started as root would switch to that user
+# even if only root can read the mounted configuration.
 mkdir -p consul/config consul/data
 tar "${stable[@]}" --group=1000 --mode=ug=rwx,o=rx,a-s -rf layer ./consul
 content=$(sha256sum layer | cut -d' ' -f1)

@@ -50,9 +50,17 @@ as_consul='.user = {uid: 100, gid: 1000} | .capabilities = {}'
 for kind in minimal-image image; do
     unpack $kind
     run '.env += ["CONSUL_LOCAL_CONFIG={\"node_name\": \"of-image\"}"]'
-    runs_as 0:0
+    runs_as 100:1000
     said "Node name: 'of-image'"
     halt
+
+    chown -R 0:1000 "$data" # as on a new volume
+    (umask 077 && echo 'node_name = "of-root"' >"$bundle/rootfs/consul/config/root.hcl")
+    run .
+    runs_as 0:0
+    said 'that user cannot read /consul/config/root.hcl'
+    halt
+    rm "$bundle/rootfs/consul/config/root.hcl"
 
     with_address run . "${page_agent[@]}"
     page contained
@@ -66,7 +74,7 @@ for kind in minimal-image image; do
     for owner in 0:0 100:1000; do # the volume of an earlier release, and of HashiCorp's image
         chown -R $owner "$data"
         run . "${server[@]}"
-        runs_as $owner
+        runs_as 100:1000
         [ "$(contained consul kv get image/key)" = value ] || fail "the $kind has lost the data in a volume of $owner"
         halt
     done

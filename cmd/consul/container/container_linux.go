@@ -36,9 +36,16 @@ func Enter(args []string, isCommand func(string) bool) error {
 // data folder.
 func becomeContainerUser(args []string) error {
 	data := cmp.Or(os.Getenv("CONSUL_DATA_DIR"), containerDataDir)
-	uid, gid, ok, err := containerUser(args, os.LookupEnv, owner(data))
-	if err != nil || !ok {
+	u, err := containerUser(args, os.LookupEnv, owner(data))
+	if err != nil || u.uid == 0 {
 		return err
+	}
+	uid, gid := u.uid, u.gid
+	if !u.required {
+		if reason := u.prepare(args[1:], data); reason != nil {
+			fmt.Fprintf(os.Stderr, "==> Running as root instead of user %d: %v\n", uid, reason)
+			return nil
+		}
 	}
 	program, err := exec.LookPath(os.Args[0])
 	if err != nil {
@@ -47,7 +54,7 @@ func becomeContainerUser(args []string) error {
 	if err := giveTo(uid, gid, data); err != nil {
 		return fmt.Errorf("cannot change the data directory's owner to user %d (CONSUL_UID): %w; the container needs the capability CHOWN, or set its user instead, as with `docker run --user`", uid, err)
 	}
-	if config := cmp.Or(os.Getenv("CONSUL_CONFIG_DIR"), containerConfigDir); owner(config) >= 0 && owner(config) != uid {
+	if config := cmp.Or(os.Getenv("CONSUL_CONFIG_DIR"), containerConfigDir); owner(config) >= 0 && !u.canRead(config) {
 		_ = os.Chown(config, uid, gid) // it may be read-only, and readable all the same
 	}
 	return execAs(uid, gid, program)

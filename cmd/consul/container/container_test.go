@@ -81,10 +81,10 @@ func TestContainerUser(t *testing.T) {
 		dataOwner int
 		want      string
 	}{
-		"root":                  {"agent", "", 0, "root"},
-		"no_folder":             {"agent", "", -1, "root"},
+		"default":               {"agent", "", 0, "100:1000 if possible"},
+		"no_folder":             {"agent", "", -1, "100:1000 if possible"},
 		"folder_of_consul":      {"agent -server", "", 100, "100:1000"},
-		"folder_of_another":     {"agent", "", 1000, "root"},
+		"folder_of_another":     {"agent", "", 1000, "100:1000 if possible"},
 		"user":                  {"agent", "CONSUL_UID=1234", 0, "1234:1000"},
 		"group":                 {"agent", "CONSUL_GID=4321", 0, "100:4321"},
 		"user_and_group":        {"agent", "CONSUL_UID=1234 CONSUL_GID=4321", 100, "1234:4321"},
@@ -93,7 +93,7 @@ func TestContainerUser(t *testing.T) {
 		"other_command":         {"members", "CONSUL_UID=1234", 100, "root"},
 		"no_number":             {"agent", "CONSUL_UID=consul", 0, `CONSUL_UID is "consul", but must be a number, such as 100`},
 		"negative":              {"agent", "CONSUL_GID=-1", 0, `CONSUL_GID is "-1", but must be a number, such as 1000`},
-		"privileged_ports_only": {"agent", "CONSUL_ALLOW_PRIVILEGED_PORTS=", 0, "root"},
+		"privileged_ports_only": {"agent", "CONSUL_ALLOW_PRIVILEGED_PORTS=", 0, "100:1000 if possible"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			env := map[string]string{}
@@ -101,12 +101,12 @@ func TestContainerUser(t *testing.T) {
 				key, value, _ := strings.Cut(v, "=")
 				env[key] = value
 			}
-			uid, gid, ok, err := containerUser(strings.Fields(test.args), func(name string) (string, bool) { value, ok := env[name]; return value, ok }, test.dataOwner)
+			u, err := containerUser(strings.Fields(test.args), func(name string) (string, bool) { value, ok := env[name]; return value, ok }, test.dataOwner)
 			got := "root"
 			if err != nil {
 				got = err.Error()
-			} else if ok {
-				got = fmt.Sprintf("%d:%d", uid, gid)
+			} else if u.uid != 0 {
+				got = fmt.Sprintf("%d:%d", u.uid, u.gid) + map[bool]string{false: " if possible"}[u.required]
 			}
 			if got != test.want {
 				t.Errorf("got %s, want %s", got, test.want)

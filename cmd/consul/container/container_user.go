@@ -11,30 +11,33 @@ const (
 	containerGID = 1000
 )
 
-// containerUser returns the user and the group as which an agent runs that a container starts as root: those of CONSUL_UID
-// and CONSUL_GID. Without these variables, the agent stays root, unless the data folder belongs to the user of Consul's
-// image. That user then keeps it, so that Consul's image can use the folder again. dataOwner is the owner of the folder, or
-// -1. ok is false if the agent stays root.
-func containerUser(args []string, lookup func(string) (string, bool), dataOwner int) (uid, gid int, ok bool, err error) {
+// A user is the identity of an agent that a container has started as root.
+type user struct {
+	uid, gid int  // 0: the agent stays root
+	required bool // otherwise the agent stays root if this user cannot run it
+}
+
+// containerUser returns the user of CONSUL_UID and CONSUL_GID, or else the user of Consul's image. That user is also required if it owns
+// the data directory, so that it can use the directory again. dataOwner is the directory's owner, or -1.
+func containerUser(args []string, lookup func(string) (string, bool), dataOwner int) (user, error) {
 	_, off := lookup("CONSUL_DISABLE_PERM_MGMT")
 	if len(args) == 0 || args[0] != "agent" || off {
-		return 0, 0, false, nil
+		return user{}, nil
 	}
-	uid, gid = containerUID, containerGID
-	chosen := dataOwner == containerUID
+	u := user{containerUID, containerGID, dataOwner == containerUID}
 	for _, v := range []struct {
 		name string
 		id   *int
-	}{{"CONSUL_UID", &uid}, {"CONSUL_GID", &gid}} {
+	}{{"CONSUL_UID", &u.uid}, {"CONSUL_GID", &u.gid}} {
 		value, _ := lookup(v.name)
 		if value == "" {
 			continue
 		}
 		id, err := strconv.ParseUint(value, 10, 31)
 		if err != nil {
-			return 0, 0, false, fmt.Errorf("%s is %q, but must be a number, such as %d", v.name, value, *v.id)
+			return user{}, fmt.Errorf("%s is %q, but must be a number, such as %d", v.name, value, *v.id)
 		}
-		*v.id, chosen = int(id), true
+		*v.id, u.required = int(id), true
 	}
-	return uid, gid, chosen && uid != 0, nil
+	return u, nil
 }
