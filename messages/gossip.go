@@ -483,6 +483,8 @@ type PoolConfig struct {
 	Bind netip.AddrPort
 	// AlsoLoopback adds 127.0.0.1 with the same port. Bind must then be a different, specific address.
 	AlsoLoopback bool
+	// AlsoBind adds more addresses in the same way. Addresses that the host does not have are skipped.
+	AlsoBind []netip.Addr
 
 	// Advertise is the address at which other members reach this agent. The default is the address it listens on, or its
 	// private address if it listens on all interfaces. Port 0 is the port it listens on.

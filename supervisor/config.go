@@ -43,21 +43,22 @@ type Config struct {
 	// KeyHistoryPrefixes lists the key prefixes whose history includes previous values.
 	KeyHistoryPrefixes []string
 
-	LAN, WAN  messages.PoolConfig // only servers have a WAN pool
-	Encrypt   messages.EncryptConfig
-	ServerRPC ServerRPC
-	Raft      messages.RaftConfig
-	Log       RaftLog
-	Queries   messages.QueryConfig
-	Services  Services
-	ACL       messages.ACLConfig
-	Connect   Connect
-	DNS       DNS
-	HTTP      HTTP
-	GRPC      GRPC
-	RPC       RPC
-	Sockets   messages.SocketFile
-	Version   Version
+	LAN, WAN       messages.PoolConfig // only servers have a WAN pool
+	Encrypt        messages.EncryptConfig
+	ServerRPC      ServerRPC
+	ServerAlsoBind []netip.Addr // more addresses for ServerRPC, like messages.PoolConfig.AlsoBind
+	Raft           messages.RaftConfig
+	Log            RaftLog
+	Queries        messages.QueryConfig
+	Services       Services
+	ACL            messages.ACLConfig
+	Connect        Connect
+	DNS            DNS
+	HTTP           HTTP
+	GRPC           GRPC
+	RPC            RPC
+	Sockets        messages.SocketFile
+	Version        Version
 
 	Federation messages.FederationConfig
 
@@ -225,8 +226,11 @@ type RPC struct {
 	Explicit  bool // the user has set these addresses, so an address that is in use is an error, and http_config does not restrict them
 }
 
-// source returns the bind address, which is also the source of connections to servers. It is the zero value if there is none.
+// source returns the bind address, which is also the source of connections to servers. It is the zero value unless there is exactly one.
 func (s ServerRPC) source() netip.Addr {
+	if s.AlsoLoopback {
+		return netip.Addr{}
+	}
 	addr, _ := netip.ParseAddrPort(s.Bind)
 	return addr.Addr()
 }

@@ -182,6 +182,7 @@ func (b *builder) serverRPC() actor.Producer {
 		Logger:            b.logger(serverrpc.Name),
 		Addr:              b.cfg.ServerRPC.Bind,
 		AlsoLoopback:      b.cfg.ServerRPC.AlsoLoopback,
+		AlsoBind:          b.cfg.ServerAlsoBind,
 		Raft:              b.address(raft.Name),
 		Status:            &b.raft,
 		LAN:               &b.lan,

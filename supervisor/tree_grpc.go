@@ -62,12 +62,12 @@ func (b *builder) grpc() actor.Producer {
 func (b *builder) ownListeners() []messages.Listener {
 	cfg := b.cfg
 	all := slices.Concat(cfg.GRPC.Plain.Listeners, cfg.GRPC.Secure.Listeners, cfg.RPC.Listeners)
-	addresses := slices.Concat(cfg.HTTP.Addrs, cfg.HTTP.TLSAddrs, cfg.DNS.Addrs, listener.WithLoopback(cfg.LAN.Bind.String(), cfg.LAN.AlsoLoopback))
+	addresses := slices.Concat(cfg.HTTP.Addrs, cfg.HTTP.TLSAddrs, cfg.DNS.Addrs, listener.Addrs(cfg.LAN.Bind.String(), cfg.LAN.AlsoLoopback, cfg.LAN.AlsoBind))
 	if cfg.Server {
-		addresses = append(addresses, listener.WithLoopback(cfg.ServerRPC.Bind, cfg.ServerRPC.AlsoLoopback)...)
+		addresses = append(addresses, listener.Addrs(cfg.ServerRPC.Bind, cfg.ServerRPC.AlsoLoopback, cfg.ServerAlsoBind)...)
 	}
 	if b.has(wanName) {
-		addresses = append(addresses, listener.WithLoopback(cfg.WAN.Bind.String(), cfg.WAN.AlsoLoopback)...)
+		addresses = append(addresses, listener.Addrs(cfg.WAN.Bind.String(), cfg.WAN.AlsoLoopback, cfg.WAN.AlsoBind)...)
 	}
 	for _, address := range addresses {
 		if path, ok := listener.UnixPath(address); ok {

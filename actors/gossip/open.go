@@ -225,9 +225,7 @@ func listen(p openOptions, logger *log.Logger, limiter *streamLimiter) (*transpo
 		}
 	}
 	addrs := []string{p.cfg.Bind.Addr().String()} // packets are sent from the first
-	if p.cfg.AlsoLoopback {
-		addrs = append(addrs, listener.Loopback)
-	}
+	addrs = append(addrs, listener.OtherHosts(p.cfg.AlsoLoopback, p.cfg.AlsoBind)...)
 	for {
 		tries--
 		net, err := p.cfg.network(&memberlist.NetTransportConfig{
@@ -252,7 +250,7 @@ func listen(p openOptions, logger *log.Logger, limiter *streamLimiter) (*transpo
 // listenError adds advice to err. It has to look at the text, because memberlist does
 // not wrap the cause.
 func listenError(cfg Config, port uint16, err error) error {
-	at := strings.Join(listener.WithLoopback(netip.AddrPortFrom(cfg.Bind.Addr(), port).String(), cfg.AlsoLoopback), " and ")
+	at := strings.Join(listener.Addrs(netip.AddrPortFrom(cfg.Bind.Addr(), port).String(), cfg.AlsoLoopback, cfg.AlsoBind), " and ")
 	is := func(e syscall.Errno) bool { return strings.Contains(err.Error(), e.Error()) }
 	switch {
 	case is(platform.ErrAddrInUse):

@@ -32,6 +32,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"net/netip"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -68,7 +69,8 @@ type Config struct {
 	Logger *zap.Logger // required
 	Addr   string      // required: host:port to listen at
 
-	AlsoLoopback bool // also listen on 127.0.0.1, with the same port
+	AlsoLoopback bool         // also listen on 127.0.0.1, with the same port
+	AlsoBind     []netip.Addr // more addresses with that port
 
 	Raft       ask.Address                              // required
 	Status     *messages.Published[messages.RaftStatus] // required
@@ -218,9 +220,12 @@ var bindCauses = listener.Causes{
 func (a *serverrpcActor) listen(ctx actor.Context) {
 	addr := a.cfg.Addr
 	bound, err := a.srv.listen(addr)
-	if err == nil && a.cfg.AlsoLoopback {
-		addr = listener.OnLoopback(bound.String())
-		_, err = a.srv.listen(addr)
+	if err == nil {
+		for _, addr = range listener.Addrs(bound.String(), a.cfg.AlsoLoopback, a.cfg.AlsoBind)[1:] {
+			if _, err = a.srv.listen(addr); err != nil {
+				break
+			}
+		}
 	}
 	if err != nil {
 		a.srv.unbind()

@@ -1,20 +1,31 @@
 package listener
 
-import "net"
+import (
+	"net"
+	"net/netip"
+)
 
-// Loopback is the additional address of a listener with the AlsoLoopback setting.
-const Loopback = "127.0.0.1"
-
-// OnLoopback returns Loopback with the port of a valid host:port.
-func OnLoopback(addr string) string {
-	_, port, _ := net.SplitHostPort(addr)
-	return net.JoinHostPort(Loopback, port)
+// OtherHosts lists the additional IP addresses of a listener with the AlsoLoopback and AlsoBind settings. It skips addresses that cannot be
+// bound now, such as the address of a deleted bridge or a tentative IPv6 address.
+func OtherHosts(alsoLoopback bool, alsoBind []netip.Addr) (hosts []string) {
+	if alsoLoopback {
+		hosts = append(hosts, "127.0.0.1")
+	}
+	for _, addr := range alsoBind {
+		if probe, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(addr, 0))); err == nil {
+			_ = probe.Close() // it was never used
+			hosts = append(hosts, addr.String())
+		}
+	}
+	return hosts
 }
 
-// WithLoopback lists the addresses that a listener binds.
-func WithLoopback(addr string, alsoLoopback bool) []string {
-	if alsoLoopback {
-		return []string{addr, OnLoopback(addr)}
+// Addrs returns a valid host:port, followed by each of the OtherHosts with the same port.
+func Addrs(addr string, alsoLoopback bool, alsoBind []netip.Addr) []string {
+	_, port, _ := net.SplitHostPort(addr)
+	all := []string{addr}
+	for _, host := range OtherHosts(alsoLoopback, alsoBind) {
+		all = append(all, net.JoinHostPort(host, port))
 	}
-	return []string{addr}
+	return all
 }

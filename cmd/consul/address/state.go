@@ -19,7 +19,7 @@ type Inputs struct {
 	Gossip netip.Addr // serf_lan, if it is a specific address
 
 	IPv6     bool // bind_addr is ::
-	KeepBind bool // the configuration relies on listening on all interfaces
+	KeepBind bool // bind_addr is set, so the agent listens on all interfaces
 	Alone    bool // the agent is a server that bootstraps, and knows of no agent on another host
 	Secure   bool // the agent authenticates its peers, so it may use a public address
 }
@@ -44,24 +44,16 @@ const (
 // Choice is the result of [Choose].
 type Choice struct {
 	Local
-	Reason    Reason
-	Exclusive bool // the agent must bind only this address; see AlsoLoopback
-	Exposed   bool // the agent is not secure, and also listens on a public address by default
-	Final     bool // Inputs.Routes and Inputs.Defaults cannot change the choice
+	Reason  Reason
+	Exposed bool // the agent is not secure, and its wildcard bind address includes a public address
+	Final   bool // Inputs.Routes and Inputs.Defaults cannot change the choice
 }
-
-// AlsoLoopback reports whether the agent binds loopback beside its exclusive address. A cluster on a bridge is confined to this host,
-// where agents join through loopback.
-func (c Choice) AlsoLoopback() bool { return c.Exclusive && c.IsBridge() }
 
 // String tells the operator what was chosen, and how to change it.
 func (c Choice) String() string {
 	verb, caveat := "Advertising", ""
-	if c.Exclusive {
+	if c.Reason == NoNetwork {
 		verb = "Binding only"
-	}
-	if c.AlsoLoopback() {
-		verb += " loopback and"
 	}
 	if c.IsBridge() {
 		caveat = ", but it belongs to a container bridge that other machines probably cannot reach"
@@ -75,7 +67,6 @@ func (c Choice) String() string {
 // Choose returns the address to advertise. Its error lists the flags that the operator can choose from.
 func Choose(in Inputs) (Choice, error) {
 	exposed := !in.Secure && slices.ContainsFunc(in.Locals, Local.isPublic)
-	exclusive := exposed && !in.KeepBind
 	allowed := filter(in.Locals, func(l Local) bool {
 		return l.isUsable() && (l.Addr.Is6() || !in.IPv6) && (in.Secure || !l.isPublic())
 	})
@@ -86,18 +77,17 @@ func Choose(in Inputs) (Choice, error) {
 	avoidsBridge := keepsLast || in.Alone && exposed && in.Last.IsLoopback()
 	switch usual := filter(in.Locals, in.isUsual); {
 	case len(usual) == 1 && (!usual[0].IsBridge() || !avoidsBridge):
-		exclusive = exclusive && usual[0].IsBridge() // a host with a real private network listens everywhere, as in Consul
-		return Choice{Local: usual[0], Reason: OnlyAddress, Exclusive: exclusive, Exposed: exposed && !exclusive, Final: true}, nil
+		return Choice{Local: usual[0], Reason: OnlyAddress, Exposed: exposed && in.KeepBind, Final: true}, nil
 	case in.Tagged.IsValid():
 		return Choice{Local: Local{Addr: in.Tagged}, Reason: Configured, Final: true}, nil
 	case in.Gossip.IsValid():
-		return Choice{Local: Local{Addr: in.Gossip}, Reason: Configured, Exclusive: exclusive, Final: true}, nil
+		return Choice{Local: Local{Addr: in.Gossip}, Reason: Configured, Final: true}, nil
 	case keepsLast:
-		return Choice{Local: last, Reason: UsedLast, Exclusive: exclusive, Final: true}, nil
+		return Choice{Local: last, Reason: UsedLast, Final: true}, nil
 	}
 	for _, route := range in.Routes {
 		if l, ok := find(allowed, route.From); ok && reachableFrom(l, route.To) {
-			return Choice{Local: l, Reason: LeadsToPeers, Exclusive: exclusive}, nil
+			return Choice{Local: l, Reason: LeadsToPeers}, nil
 		}
 	}
 
@@ -108,13 +98,13 @@ func Choose(in Inputs) (Choice, error) {
 	oneLAN := len(lan) > 0 && !slices.ContainsFunc(lan, func(l Local) bool { return l.Interface != lan[0].Interface })
 	switch routed, ok := find(private, in.Defaults...); {
 	case ok && (slices.Contains(lan, routed) || !oneLAN): // a VPN may have taken over the default route
-		return Choice{Local: routed, Reason: DefaultRoute, Exclusive: exclusive}, nil
+		return Choice{Local: routed, Reason: DefaultRoute}, nil
 	case oneLAN:
-		return Choice{Local: lan[0], Reason: LocalNetwork, Exclusive: exclusive}, nil
+		return Choice{Local: lan[0], Reason: LocalNetwork}, nil
 	case hasLast:
-		return Choice{Local: last, Reason: UsedLast, Exclusive: exclusive}, nil
+		return Choice{Local: last, Reason: UsedLast}, nil
 	case len(private) == 0 && in.Alone:
-		return Choice{Local: Local{Addr: in.loopback()}, Reason: NoNetwork, Exclusive: true}, nil
+		return Choice{Local: Local{Addr: in.loopback()}, Reason: NoNetwork}, nil
 	}
 	return Choice{}, in.cannotChoose(private)
 }

@@ -37,7 +37,10 @@ func isPrivate(a netip.Addr) bool {
 	return a.IsPrivate() || carrierGrade.Contains(a) || slices.ContainsFunc(reserved, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
-func (l Local) isPublic() bool { return l.Addr.IsGlobalUnicast() && !isPrivate(l.Addr) }
+// IsPublic reports whether an address may be reachable from the internet.
+func IsPublic(a netip.Addr) bool { return a.IsGlobalUnicast() && !isPrivate(a) }
+
+func (l Local) isPublic() bool { return IsPublic(l.Addr) }
 
 // IsBridge reports whether the interface has the default name of a bridge for containers or virtual machines.
 func (l Local) IsBridge() bool { return bridgeName.MatchString(l.Interface) }

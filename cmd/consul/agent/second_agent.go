@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -63,18 +64,18 @@ func (s secondAgent) advice(args []string) string {
 
 func (s secondAgent) ports() []portUse {
 	rt := s.rt
-	tcp := func(bind string, alsoLoopback bool) (listeners []messages.Listener) {
-		for _, addr := range listener.WithLoopback(bind, alsoLoopback) {
+	tcp := func(bind string, alsoLoopback bool, alsoBind []netip.Addr) (listeners []messages.Listener) {
+		for _, addr := range listener.Addrs(bind, alsoLoopback, alsoBind) {
 			listeners = append(listeners, messages.Listener{Network: "tcp", Address: addr})
 		}
 		return listeners
 	}
-	all := []portUse{{"serf_lan", rt.Ports.SerfLAN, tcp(rt.LAN.Bind.String(), rt.LAN.AlsoLoopback)}}
+	all := []portUse{{"serf_lan", rt.Ports.SerfLAN, tcp(rt.LAN.Bind.String(), rt.LAN.AlsoLoopback, rt.LAN.AlsoBind)}}
 	if rt.WAN.Bind.IsValid() {
-		all = append(all, portUse{"serf_wan", rt.Ports.SerfWAN, tcp(rt.WAN.Bind.String(), rt.WAN.AlsoLoopback)})
+		all = append(all, portUse{"serf_wan", rt.Ports.SerfWAN, tcp(rt.WAN.Bind.String(), rt.WAN.AlsoLoopback, rt.WAN.AlsoBind)})
 	}
 	if rt.Server {
-		all = append(all, portUse{"server", rt.Ports.Server, tcp(rt.ServerBind, rt.ServerLoopback)})
+		all = append(all, portUse{"server", rt.Ports.Server, tcp(rt.ServerBind, rt.ServerLoopback, rt.ServerAlsoBind)})
 	}
 	if rt.RPCRestricted == "" { // setting the port would lift the restriction, and the agent starts without it
 		all = append(all, portUse{"rpc", rt.Ports.RPC, rt.RPCListeners})

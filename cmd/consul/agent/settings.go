@@ -72,6 +72,7 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 		Sockets:       rt.UnixSockets,
 
 		KeyHistoryPrefixes: rt.Limits.KVHistoryPrefixes,
+		ServerAlsoBind:     rt.ServerAlsoBind,
 		ServerRPC: supervisor.ServerRPC{
 			Bind: rt.ServerBind, Advertise: rt.ServerAdvertise, AlsoLoopback: rt.ServerLoopback,
 			MaxConnsPerClient: rpcMaxConns(rt), HandshakeTimeout: rt.Limits.RPCHandshakeTimeout,

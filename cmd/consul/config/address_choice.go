@@ -17,7 +17,7 @@ func (r *Runtime) AddressChoice() address.Choice {
 }
 
 // deriveAdvertise sets advertise_addr if the configuration has none: to bind_addr or, if that is 0.0.0.0 or ::, to the result of
-// address.Choose, which may also narrow the bind addresses. It reports whether it has found an address.
+// address.Choose. It reports whether it has found an address.
 func (r *resolver) deriveAdvertise() bool {
 	bind, ok := parseIP(r.BindAddr)
 	if !ok {
@@ -44,9 +44,6 @@ func (r *resolver) deriveAdvertise() bool {
 		return false
 	}
 	r.AdvertiseAddr = r.chosen.Addr.String()
-	if r.chosen.Exclusive {
-		r.bindOnly(r.AdvertiseAddr)
-	}
 	if r.chosen.IsBridge() {
 		r.warnPlain("%s", r.chosen)
 	}
@@ -57,7 +54,7 @@ func (r *resolver) addressInputs(bind netip.Addr, locals []address.Local) addres
 	joins := slices.Concat(r.RetryJoin, r.LAN.Join, r.RetryJoinWAN, r.WAN.Join, r.PrimaryGateways)
 	in := address.Inputs{
 		Locals: locals, IPv6: bind.Is6(), Secure: r.Secure,
-		KeepBind: r.isSet("bind_addr") || r.AdvertiseAddrWAN != "",
+		KeepBind: r.isSet("bind_addr"),
 		Alone:    r.ElectsItself() && len(joins) == 0 && r.JoinTokenFile == "" && r.AdvertiseAddrWAN == "",
 	}
 	in.Tagged, _ = parseIP(cmp.Or(r.AdvertiseAddrIPv4, r.AdvertiseAddrIPv6))
@@ -65,19 +62,6 @@ func (r *resolver) addressInputs(bind netip.Addr, locals []address.Local) addres
 		in.Gossip = gossip
 	}
 	return in
-}
-
-// bindOnly replaces the wildcard addresses for gossip and server RPC.
-func (r *resolver) bindOnly(addr string) {
-	narrow := func(key string, field *string, loopback *bool) {
-		requested := r.isSet(key) && r.chosen.Reason == address.OnlyAddress // Consul also starts on such a host, and binds the wildcard
-		if a, _ := parseIP(*field); a.IsUnspecified() && !requested {
-			*field, *loopback = addr, r.chosen.AlsoLoopback()
-		}
-	}
-	narrow("bind_addr", &r.BindAddr, &r.ServerLoopback)
-	narrow("serf_lan", &r.SerfLAN, &r.LAN.AlsoLoopback)
-	narrow("serf_wan", &r.SerfWAN, &r.WAN.AlsoLoopback)
 }
 
 // commonInterface matches names that are more likely another machine's interface than a typo or a host name.

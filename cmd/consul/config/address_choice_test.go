@@ -14,7 +14,7 @@ func TestAddressesOnPublicHost(t *testing.T) {
 		"-dev -bind 0.0.0.0":                             loopback,
 		"-server -bootstrap -bind eth0":                  public,
 		"-serf-lan-bind eth0 -client eth0":               public,
-		"-server -bootstrap -advertise eth0":             "0.0.0.0 0.0.0.0 203.0.113.20",
+		"-server -bootstrap -advertise eth0":             public,
 		"":                                               rejected,
 		"-server -bootstrap-expect=3":                    rejected,
 		"-server -bootstrap -retry-join a.example":       rejected,

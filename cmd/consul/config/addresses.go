@@ -311,10 +311,10 @@ type usedPort struct {
 func (r *resolver) ports() {
 	var used []usedPort
 	if r.Server {
-		used = r.usePort(used, "ports.server", r.ServerBind)
+		used = r.useClusterPort(used, "ports.server", r.ServerBind, r.ServerLoopback)
 	}
-	used = r.usePort(used, "ports.serf_lan", r.LAN.Bind.String())
-	used = r.usePort(used, "ports.serf_wan", r.WAN.Bind.String())
+	used = r.useClusterPort(used, "ports.serf_lan", r.LAN.Bind.String(), r.LAN.AlsoLoopback)
+	used = r.useClusterPort(used, "ports.serf_wan", r.WAN.Bind.String(), r.WAN.AlsoLoopback)
 	for _, l := range r.DNSListeners {
 		used = r.usePort(used, "ports.dns", l.Address)
 	}
@@ -341,6 +341,14 @@ func (r *resolver) ports() {
 	for _, l := range r.RPCListeners {
 		used = r.usePort(used, "ports.rpc", l.Address)
 	}
+}
+
+// useClusterPort is usePort for a listener that may bind several addresses in place of the wildcard, and then counts as the wildcard.
+func (r *resolver) useClusterPort(used []usedPort, key, addr string, several bool) []usedPort {
+	if bound, err := netip.ParseAddrPort(addr); err == nil && several {
+		addr = netip.AddrPortFrom(netip.IPv4Unspecified(), bound.Port()).String()
+	}
+	return r.usePort(used, key, addr)
 }
 
 // usePort adds the address of a listener to used, or reports a conflict. It ignores an addr that is not ip:port: the listener

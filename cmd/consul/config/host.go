@@ -19,6 +19,8 @@ type Host struct {
 	Hostname func() (string, error)
 	// Locals lists the addresses of the interfaces that are up. Required.
 	Locals func() ([]address.Local, error)
+	// DefaultSources lists the source addresses of the default routes. Optional.
+	DefaultSources func() []netip.Addr
 	// AnyInterface makes Load accept the common names of interfaces, which may exist only on another machine.
 	AnyInterface bool
 	// Expand evaluates a go-sockaddr template, as in `{{ GetPrivateIP }}`. Required.
@@ -42,6 +44,8 @@ func ThisHost() Host {
 		LookupIP:   lookupIP,
 		Getenv:     os.Getenv,
 		GOMAXPROCS: runtime.GOMAXPROCS(0),
+
+		DefaultSources: sync.OnceValue(address.DefaultSources),
 	}
 }
 

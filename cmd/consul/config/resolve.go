@@ -53,7 +53,7 @@ func resolve(all settings, a Args) (*Runtime, []Warning, error) {
 		return nil, r.warnings, err
 	}
 	for _, step := range []func(){
-		r.secretFiles, r.names, r.meta, r.featureGates, r.httpTimeouts, r.election, r.joins, r.bind, r.advertise, r.servers, r.listeners, r.ports,
+		r.secretFiles, r.names, r.meta, r.featureGates, r.httpTimeouts, r.election, r.joins, r.bind, r.advertise, r.bindPrivate, r.servers, r.listeners, r.ports,
 		r.leaving, r.encryption, r.security, r.autoEncrypt, r.sockets, r.consensus, r.logging, r.audit, r.domains, r.recursors, r.queries, r.requestLimits, r.checkQuotas, r.acl, r.autoConfig, r.aclBootstrap, r.access, r.telemetry, r.metricSinks, r.definitions, r.mesh, r.federation, r.watches, r.entries, r.ignoredFields, r.webInterface,
 		r.secure, r.exposure,
 	} {

@@ -21,8 +21,7 @@ func (r *resolver) risk(key, text string) {
 
 // exposure records a wildcard bind address on a public host, unless the agent authenticates its peers.
 func (r *resolver) exposure() {
-	protected := r.EncryptKey != "" && (!r.Server || r.TLS.RPC.VerifyIncoming)
-	if r.chosen.Exposed && !protected {
+	if r.chosen.Exposed && !r.authenticatesPeers() {
 		r.risk("bind_addr", "the agent's cluster ports are also open on its host's public address; pass -bind with a private address or an interface name")
 	}
 }

@@ -8,9 +8,11 @@ import (
 func TestRisks(t *testing.T) {
 	const key = "-encrypt pUqJrVyVRj5jsiYEkM/tFQYfWyJIv4s3XkvDwy7Cu5s="
 	for flags, want := range map[string]string{
-		"-server -bootstrap":                   "bind_addr",
-		"-server -bootstrap " + key:            "bind_addr",
-		key:                                    "",
+		"-server -bootstrap":                   "",
+		"-server -bootstrap -bind 0.0.0.0":     "bind_addr",
+		"-server -advertise-wan 203.0.113.20":  "advertise_addr_wan",
+		"-server -bind 0.0.0.0 " + key:         "bind_addr",
+		"-bind 0.0.0.0 " + key:                 "",
 		"-server -bootstrap -secure":           "",
 		"-server -bootstrap -bind 10.0.0.5":    "",
 		"-dev":                                 "",

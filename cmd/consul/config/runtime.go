@@ -68,14 +68,15 @@ type Runtime struct {
 	// RPCRequired is true if the user has configured the RPC listener. It is then an error if its address is in use; for the
 	// default address, the agent starts and retries in the background.
 	RPCRequired bool
-	// RPCRestricted is the reason why the default RPC listener is off or has fewer addresses than client_addr, or "".
+	// RPCRestricted is the reason why the default RPC listener is off or has other addresses than client_addr, or "".
 	RPCRestricted string
 	// GRPCRequired and GRPCTLSRequired are the same for the listeners for gRPC.
 	GRPCRequired, GRPCTLSRequired bool
 
 	// The addresses for server RPC, as ip:port: where the agent listens, and what it announces to other agents.
 	ServerBind, ServerAdvertise string
-	ServerLoopback              bool // server RPC also listens on 127.0.0.1
+	ServerLoopback              bool         // server RPC also listens on 127.0.0.1
+	ServerAlsoBind              []netip.Addr // and on these addresses
 
 	// WAN has no addresses on clients, and if WAN gossip is disabled.
 	LAN messages.PoolConfig `config:"."`

@@ -19,6 +19,9 @@ const (
 	dockerLink = "docker0=172.17.0.1/16"
 	publicLink = "wan0=203.0.113.20/24"
 
+	// nothingPublic fails if a socket has a wildcard or public address.
+	nothingPublic = "! ss -Hlntu | awk '{ print $5 }' | grep -F -e '*' -e 0.0.0.0 -e '[::]' -e 203.0.113. -e 2001:db8:"
+
 	// otherPorts lets a client agent run beside the first server.
 	otherPorts = " -node birch -data-dir birch -serf-lan-port 9301 -http-port 9500 -dns-port 9600"
 )
@@ -94,8 +97,10 @@ func TestFirstAgent(t *testing.T) {
 		"sandbox":           {[]string{"eth0=192.0.2.20/24"}, "Advertising", "192.0.2.20"},
 		"link_local":        {[]string{"eth0=169.254.3.4/16"}, "Binding only", "127.0.0.1"},
 		"public":            {[]string{publicLink}, "Binding only", "127.0.0.1"},
-		"public_docker":     {[]string{publicLink, dockerLink}, "WARNING: Binding only loopback and", "172.17.0.1"},
-		"public_lan_docker": {[]string{publicLink, lanLink, dockerLink}, "Binding only", "192.168.1.20"},
+		"public_docker":     {[]string{publicLink, dockerLink}, "WARNING: Advertising", "172.17.0.1"},
+		"public_lan_docker": {[]string{publicLink, lanLink, dockerLink}, "Advertising", "192.168.1.20"},
+		"public_lan":        {[]string{publicLink, lanLink}, "Advertising", "192.168.1.20"},
+		"dual_stack":        {[]string{lanLink, "wan0=2001:db8::20/64"}, "Advertising", "192.168.1.20"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := newHost(t, tt.links...)
@@ -107,12 +112,25 @@ func TestFirstAgent(t *testing.T) {
 				dig += " AAAA"
 			}
 			h.await(dig, "… ANSWER SECTION: alder.node.consul. 0 IN A… "+tt.addr+" …")
-			if strings.Contains(tt.line, "Binding only") {
-				h.run("! ss -Hlntu | grep -vF -e 127.0.0.1: -e "+tt.addr+":", "")
-			}
+			h.run(nothingPublic, "")
 			h.interrupt()
 		})
 	}
+}
+
+// TestJoinOnPublicHost joins an agent with advertise_addr through another private address, and then starts it behind a NAT.
+func TestJoinOnPublicHost(t *testing.T) {
+	h := newHost(t, publicLink, lanLink, secondLink)
+	h.start(firstCommand+" -advertise 192.168.1.20", "Consul agent running!")
+	h.start("consul agent -retry-join 10.0.0.5:8301"+otherPorts, "Consul agent running!")
+	h.await("consul catalog nodes -http-addr 127.0.0.1:9500", "… birch …")
+	h.run(nothingPublic, "")
+	h.interrupt()
+	h.interrupt()
+	h.start(firstCommand+" -data-dir nat -advertise 172.16.9.9", "Consul agent running!")
+	h.awaitCatalog("172.16.9.9")
+	h.run("ss -Hlntu | grep -cE '(192.168.1.20|10.0.0.5):830[012] '", "10")
+	h.run(nothingPublic, "")
 }
 
 func TestBridgeOnPublicHost(t *testing.T) {

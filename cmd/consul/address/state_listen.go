@@ -1,0 +1,50 @@
+package address
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+)
+
+// Listen returns the addresses that a cluster port binds in place of the wildcard: the advertised addresses, and the host's private and
+// loopback addresses. Gossip packets are sent from the first. defaults holds the source addresses of the default routes.
+//
+// An advertised address that the host lacks belongs to a NAT, or is assigned later, like a floating IP. Only the wildcard covers both
+// cases, so Listen returns nil if the host has no public address.
+func Listen(locals []Local, defaults []netip.Addr, advertised ...netip.Addr) ([]netip.Addr, error) {
+	var first []Local
+	for _, a := range advertised {
+		if _, ok := find(locals, a); ok || a.IsLoopback() {
+			first = append(first, Local{Addr: a})
+			continue
+		}
+		if !slices.ContainsFunc(locals, Local.isPublic) {
+			return nil, nil
+		}
+		target, ok := natTarget(locals, defaults, a)
+		if !ok {
+			return nil, fmt.Errorf("this host has neither the advertised address %s nor a private network, and the cluster ports do not open on "+
+				`a public address by default; wait until the network is up, or protect them with a firewall and add bind_addr = "0.0.0.0"`, a)
+		}
+		first = append(first, target)
+	}
+	private := filter(locals, func(l Local) bool { return isPrivate(l.Addr) || l.Addr.IsLoopback() })
+	var addrs []netip.Addr
+	for _, l := range slices.Concat(first, private) {
+		if !slices.Contains(addrs, l.Addr) {
+			addrs = append(addrs, l.Addr)
+		}
+	}
+	return addrs, nil
+}
+
+// natTarget returns the private address that a NAT most likely translates the advertised address to.
+func natTarget(locals []Local, defaults []netip.Addr, advertised netip.Addr) (Local, bool) {
+	private := filter(locals, func(l Local) bool { return l.isUsable() && !l.isPublic() && !l.isConfined() })
+	private = prefer(private, func(l Local) bool { return l.Addr.Is4() == advertised.Is4() })
+	private = prefer(private, func(l Local) bool { return slices.Contains(defaults, l.Addr) })
+	if len(private) == 0 {
+		return Local{}, false
+	}
+	return private[0], true
+}
