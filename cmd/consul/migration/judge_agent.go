@@ -36,6 +36,7 @@ func judgeAgent(c *cluster, self selfAnswer) {
 			"make sure that the servers' files set skip_leave_on_interrupt = true, especially if a service manager stops them with SIGINT")
 	}
 	judgeKeys(c, self.DebugConfig)
+	judgeNetworkAccess(c, self)
 	judgeJoin(c, self.DebugConfig)
 	judgeKeyHistory(c, self.DebugConfig)
 	if experiments, _ := self.DebugConfig["Experiments"].([]any); slices.Contains(experiments, any("resource-apis")) {
