@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -91,7 +92,7 @@ func (r *request) isForwarded() bool {
 func (r *request) isOwnName(name string) bool {
 	facts := &r.api.cfg.Facts
 	inZone := func(zone string) bool { return strings.HasSuffix("."+name, "."+strings.Trim(zone, ".")) }
-	if slices.ContainsFunc(privateZones, inZone) || slices.ContainsFunc(facts.Domains, inZone) || strings.EqualFold(name, facts.NodeName) {
+	if slices.ContainsFunc(privateZones, inZone) || slices.ContainsFunc(facts.Domains, inZone) || identity.Equal(name, facts.NodeName) {
 		return true
 	}
 	if hostname, _ := os.Hostname(); strings.EqualFold(name, hostname) {
