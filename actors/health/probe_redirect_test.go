@@ -39,9 +39,10 @@ func TestCredentialsStayWithCheckedServer(t *testing.T) {
 	defer other.Close()
 	mux.Handle("/here", http.RedirectHandler(own.URL+"/echo", http.StatusTemporaryRedirect))
 	mux.Handle("/away", http.RedirectHandler(other.URL+"/echo", http.StatusTemporaryRedirect))
+	cfg := &Config{OutputMaxSize: DefaultOutputMaxSize}
 	for path, want := range map[string]string{"/here": "[keypassword", "/away": "[]"} {
 		check := &wire.CheckType{HTTP: own.URL + path, Method: http.MethodPost, Body: "password", Header: map[string][]string{"X-Api-Key": {"key"}}}
-		if got := httpRequest(&Config{}, check)(t.Context()); got.status != wire.HealthPassing || !strings.Contains(got.output, want) {
+		if got := httpRequest(cfg, check)(t.Context()); got.status != wire.HealthPassing || !strings.Contains(got.output, want) {
 			t.Errorf("%s: got %+v, want %s", path, got, want)
 		}
 	}

@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -48,8 +49,8 @@ func (u user) checkAccess(args []string, data string, implicit []string) error {
 	if err != nil {
 		return errors.New("the configuration cannot be checked") // the agent reports the details
 	}
-	if paths.DataDir != "" && !isBelow(paths.DataDir, data) {
-		return fmt.Errorf("the data directory is not in %s; set CONSUL_DATA_DIR", data)
+	if dir := paths.DataDir; dir != "" && !isBelow(dir, data) && owner(dir) != u.uid && (owner(dir) >= 0 || !u.canWrite(dir)) {
+		return fmt.Errorf("that user does not own %s; name the data directory in CONSUL_DATA_DIR", dir)
 	}
 	read := slices.Concat(flags.Paths, paths.Read, existingFiles(slices.Concat(paths.Mentioned, implicit)))
 	for _, dir := range paths.Read {
@@ -62,7 +63,7 @@ func (u user) checkAccess(args []string, data string, implicit []string) error {
 		}
 	}
 	for _, path := range paths.Created {
-		if !isBelow(path, data) && !(u.can(filepath.Dir(path), unix.W_OK|unix.X_OK) && (owner(path) < 0 || u.can(path, unix.W_OK))) {
+		if !isBelow(path, data) && !isBelow(path, cmp.Or(paths.DataDir, data)) && !u.canWrite(path) {
 			return fmt.Errorf("that user cannot write %s", path)
 		}
 	}
@@ -106,6 +107,11 @@ func (u user) canRead(path string) bool {
 		return u.can(path, unix.R_OK|unix.X_OK)
 	}
 	return u.can(path, unix.R_OK)
+}
+
+// canWrite reports whether the user can create or overwrite a file.
+func (u user) canWrite(path string) bool {
+	return u.can(filepath.Dir(path), unix.W_OK|unix.X_OK) && (owner(path) < 0 || u.can(path, unix.W_OK))
 }
 
 // can reports whether the mode bits of a path and of its parent directories give the user an access, such as unix.R_OK.

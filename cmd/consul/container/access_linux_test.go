@@ -38,7 +38,7 @@ func TestCheckAccess(t *testing.T) {
 		script:                                              "cannot read ./check.sh",
 		`-log-file a.log`:                                   "cannot write a.log",
 		`-hcl addresses{http="unix://a.sock"}`:              "cannot write a.sock",
-		`-data-dir elsewhere`:                               "the data directory is not in",
+		`-data-dir elsewhere`:                               "does not own elsewhere",
 	} {
 		got := fmt.Sprint(other.checkAccess(strings.Fields("-data-dir data "+flags), filepath.Join(dir, "data"), nil))
 		if !strings.Contains(got, want) {
