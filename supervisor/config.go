@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/connect/grpc"
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -52,6 +53,7 @@ type Config struct {
 	Queries        messages.QueryConfig
 	Services       Services
 	ACL            messages.ACLConfig
+	Inherited      defaults.Inherited // the settings that a client agent takes from its servers; default: none
 	Connect        Connect
 	DNS            DNS
 	HTTP           HTTP

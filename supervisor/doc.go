@@ -4,7 +4,7 @@
 // This is the tree, in start order. The agent stops in the opposite order, after the leave
 // plan (plan.go). Only a client agent has replica. It has no catalog, serverrpc, gossip-wan,
 // raft, leader, session, autopilot and replication. An agent has authority, federation,
-// peering, mesh, telemetry, audit, issuer, credentials, job and files only if their features
+// peering, inherit, mesh, telemetry, audit, issuer, credentials, job and files only if their features
 // are on. TestActorLists compares this list with the code.
 //
 //	logs        recent log lines and their subscribers
@@ -25,6 +25,7 @@
 //	federation  WAN federation through mesh gateways
 //	peering     streams to cluster peers
 //	local       this agent's services, and their sync to the catalog
+//	inherit     the servers' ACL and intention defaults, on a client agent
 //	health      health checks, with one child for each
 //	coordinate  network coordinates
 //	replica     a client agent's copy of the catalog

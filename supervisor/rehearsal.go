@@ -11,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/catalog"
 	"github.com/actor-consul/consul/actors/http"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/operations"
@@ -40,6 +41,6 @@ func Rehearsal(ctx context.Context, archived []byte) (nethttp.Handler, error) {
 	})
 	return http.Handler(ctx, http.Config{
 		Logger: zap.NewNop(), Invoker: invoker, UnprintablePaths: true,
-		Facts: http.Facts{Datacenter: datacenter, Server: true, Connect: true, ACLs: true},
+		Facts: http.Facts{Datacenter: datacenter, Server: true, Connect: true}, Defaults: defaults.New(defaults.Settings{ACLs: true}),
 	}), nil
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/actor-consul/consul/actors/agent/files"
 	"github.com/actor-consul/consul/actors/agent/handler"
 	"github.com/actor-consul/consul/actors/agent/host"
+	"github.com/actor-consul/consul/actors/agent/inherit"
 	"github.com/actor-consul/consul/actors/agent/job"
 	"github.com/actor-consul/consul/actors/agent/local"
 	"github.com/actor-consul/consul/actors/agent/logs"
@@ -43,6 +44,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/enroll"
@@ -99,7 +101,6 @@ func Start(ctx context.Context, cfg Config) (*Agent, error) {
 			}
 		}
 	}
-	warnOfSharedRouting(&cfg)
 	b := newBuilder(cfg, NewSystem(logs.Slog(cfg.Logger.Named("actor"))))
 	return b.start(ctx, b.tree())
 }
@@ -109,6 +110,7 @@ type builder struct {
 	cfg            Config
 	sys            *actor.ActorSystem
 	resolver       *aclresolver.Resolver
+	defaults       *defaults.Current
 	invoker        *dispatch.Invoker
 	follower       *watch.Manager
 	pool           *client.Pool    // connections to other servers
@@ -175,6 +177,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	}
 	b.keychain.MeshRoots = b.meshRoots
 	b.dialer = &client.Dialer{TLS: b.outgoingTLS, Unverified: b.unverifiedTLS, Source: cfg.ServerRPC.source(), Revoked: b.revoked()}
+	b.defaults = defaults.New(b.configuredDefaults().Inherit(cfg.Inherited, defaults.Servers{}))
 	b.resolver = b.newResolver()
 	pool := client.Config{Logger: cfg.Logger, Memory: b.memory, Dir: cfg.DataDir, Dial: b.dialer.Dial, Lost: b.connectionLost, Token: b.resolver.AgentSecret}
 	if a := cfg.Settings.TLS.AutoEncrypt; a.Request || a.Introduce {
@@ -323,6 +326,8 @@ func (b *builder) has(name string) bool {
 		return b.cfg.Secure != nil
 	case issuer.Name:
 		return b.cfg.Secure != nil && b.cfg.Server
+	case inherit.Name:
+		return b.cfg.Inherited.NeedsServers()
 	case replica.Name:
 		return !b.cfg.Server
 	case wanName:
@@ -373,6 +378,7 @@ func (b *builder) tree() []child {
 		{name: federation.Name, purpose: federation.Purpose, policy: oneForOne, build: b.federation, onHang: handOverOnHang},
 		{name: peering.Name, purpose: peering.Purpose, policy: oneForOne, build: b.peering, onHang: handOverOnHang},
 		{name: local.Name, purpose: local.Purpose, policy: oneForOne, build: b.localState, reconfigure: true},
+		{name: inherit.Name, purpose: inherit.Purpose, policy: oneForOne, build: b.inherit},
 		{name: health.Name, purpose: health.Purpose, policy: oneForOne, build: b.health, activity: &b.healthActivity},
 		{name: coordinate.Name, purpose: coordinate.Purpose, policy: oneForOne, build: b.coordinates},
 		{name: replica.Name, purpose: replica.Purpose, policy: oneForOne, build: b.replica},

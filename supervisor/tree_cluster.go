@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/agent/event"
+	"github.com/actor-consul/consul/actors/agent/inherit"
 	"github.com/actor-consul/consul/actors/agent/local"
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/agent/replica"
@@ -24,6 +25,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/telemetry"
 	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/enroll"
@@ -350,6 +352,9 @@ func (b *builder) removeForgottenPeer(ctx context.Context, node, id string, toke
 
 func (b *builder) subscribers() []ask.Address {
 	all := []ask.Address{b.address(router.Name), b.address(status.Name)}
+	if b.has(inherit.Name) {
+		all = append(all, b.address(inherit.Name))
+	}
 	if b.cfg.Server {
 		all = append(all, b.address(raft.Name), b.address(leader.Name), b.address(autopilot.Name))
 	}
@@ -379,6 +384,7 @@ func (b *builder) tags() map[string]string {
 	id.UseTLS = b.cfg.Settings.TLS.RPC.CAFile != "" || b.cfg.Settings.TLS.RPC.CAPath != "" // as in Consul
 	id.ACLs = b.cfg.ACL.Enabled
 	id.ACLAllows = b.cfg.ACL.Enabled && b.cfg.ACL.DefaultAllow()
+	id.Intentions = defaults.PolicyOf(b.cfg.HTTP.DenyIntentions)
 	if b.cfg.WAN.Bind.IsValid() {
 		id.WANPort = b.cfg.WAN.Advertise.Port()
 	}

@@ -41,13 +41,13 @@ func (b *builder) grpc() actor.Producer {
 		Telemetry:  b.address(telemetry.Name),
 		Bound:      cfg.GRPC.Bound,
 		Served:     &b.served.grpc,
-		Host:       grpc.Host{Local: &b.local, Listeners: b.ownListeners(), DataDir: b.absoluteDataDir(), ExclusiveTargets: cfg.Connect.GuardSharedRouting},
+		Host:       grpc.Host{Local: &b.local, Listeners: b.ownListeners(), DataDir: b.absoluteDataDir(), Defaults: b.defaults},
 
 		Memory:            b.memory,
 		MaxConnsPerClient: cfg.GRPC.MaxConnsPerClient,
 		Conditions:        b.reporter(grpc.Name),
 		MaxCalls:          b.waiting(grpc.DefaultMaxCalls),
-		DefaultAllow:      b.defaultPolicy() == "allow",
+		Defaults:          b.defaults,
 	}
 	if cfg.Server {
 		conf.Pools = []ask.Address{b.address(lanName)}

@@ -189,7 +189,7 @@ func (b *builder) http() actor.Producer {
 		DiscoveryMaxStale: cfg.HTTP.DiscoveryMaxStale,
 		UnprintablePaths:  cfg.HTTP.UnprintablePaths,
 		ValidateKeys:      cfg.HTTP.ValidateKeys,
-		DenyIntentions:    cfg.HTTP.DenyIntentions,
+		Defaults:          b.defaults,
 		TranslateWANAddrs: cfg.TranslateWANAddrs,
 
 		LogText:    logs.AppendText,
@@ -217,22 +217,19 @@ func (b *builder) httpLimits() http.Limits {
 func (b *builder) facts() http.Facts {
 	cfg := b.cfg
 	return http.Facts{
-		NodeName:       cfg.Node.Name,
-		NodeID:         cfg.Node.ID,
-		Datacenter:     cfg.Node.Datacenter,
-		Domains:        slices.DeleteFunc([]string{cfg.DNS.Domain, cfg.DNS.AltDomain}, func(name string) bool { return name == "" }),
-		Server:         cfg.Server,
-		Bootstrap:      cfg.Raft.Bootstrap,
-		Version:        cfg.Version.Compat,
-		OwnVersion:     cfg.Version.Own,
-		Revision:       cfg.Version.Revision,
-		BuildDate:      cfg.Version.Date,
-		Connect:        cfg.Connect.Enabled,
-		GRPCPort:       cfg.GRPC.Plain.Reported(),
-		GRPCTLSPort:    cfg.GRPC.Secure.Reported(),
-		ACLs:           cfg.ACL.Enabled,
-		GuardOverrides: cfg.Connect.GuardEnvoyOverrides,
-		ACLDefault:     b.defaultPolicy(),
+		NodeName:    cfg.Node.Name,
+		NodeID:      cfg.Node.ID,
+		Datacenter:  cfg.Node.Datacenter,
+		Domains:     slices.DeleteFunc([]string{cfg.DNS.Domain, cfg.DNS.AltDomain}, func(name string) bool { return name == "" }),
+		Server:      cfg.Server,
+		Bootstrap:   cfg.Raft.Bootstrap,
+		Version:     cfg.Version.Compat,
+		OwnVersion:  cfg.Version.Own,
+		Revision:    cfg.Version.Revision,
+		BuildDate:   cfg.Version.Date,
+		Connect:     cfg.Connect.Enabled,
+		GRPCPort:    cfg.GRPC.Plain.Reported(),
+		GRPCTLSPort: cfg.GRPC.Secure.Reported(),
 	}
 }
 
@@ -270,7 +267,7 @@ func (b *builder) rpc() actor.Producer {
 			Revision:  cfg.Version.Revision,
 			Server:    cfg.Server,
 			Bootstrap: cfg.Raft.Bootstrap,
-			ACLs:      cfg.ACL.Enabled,
+			Defaults:  b.defaults,
 			LAN:       &b.lan,
 			WAN:       b.wanView(),
 			Raft:      b.raftStatus(),

@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/aclresolver"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -22,7 +23,6 @@ import (
 	"github.com/actor-consul/consul/actors/server/leader"
 	"github.com/actor-consul/consul/actors/server/replication"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -30,7 +30,7 @@ func (b *builder) agentTokens() actor.Producer {
 	a := b.cfg.ACL
 	return tokens.New(tokens.Config{
 		Logger: b.logger(tokens.Name), Configured: b.cfg.Settings.Tokens, Persist: a.PersistTokens, DataDir: b.cfg.DataDir, Tokens: &b.tokens,
-		Checks: b.tokenChecks(), Managed: b.managedTokens, Local: b.address(local.Name),
+		Checks: b.tokenChecks(), Managed: b.managedTokens, Local: b.address(local.Name), Recheck: b.resolver.Recheck,
 	})
 }
 
@@ -41,7 +41,7 @@ func (b *builder) tokenChecks() *tokens.Checks {
 	}
 	return &tokens.Checks{
 		Needs: tokens.Needs{
-			Node: b.cfg.Node.Name, Server: b.cfg.Server, Secondary: !b.primary(), DNS: len(b.cfg.DNS.Addrs) > 0, ACLs: b.cfg.ACL.Enabled,
+			Node: b.cfg.Node.Name, Server: b.cfg.Server, Secondary: !b.primary(), DNS: len(b.cfg.DNS.Addrs) > 0, ACLs: b.mayHaveACLs(),
 			Managed: b.cfg.Secure != nil,
 		},
 		Conditions: b.reporter(tokens.Name), ServersHaveACLs: b.serversHaveACLs, Interval: b.tokenInterval, Inspect: b.inspectToken,
@@ -76,6 +76,9 @@ func (b *builder) tokenInterval() time.Duration {
 }
 
 func (b *builder) inspectToken(ctx context.Context, secret string, stale bool) (aclresolver.Inspection, error) {
+	if b.cfg.Inherited.ACLs && !b.defaults.Load().ACLs {
+		return aclresolver.Inspection{}, wire.ErrACLDisabled
+	}
 	secret = cmp.Or(secret, wire.ACLTokenAnonymousSecret)
 	reply := new(wire.ACLTokenResponse)
 	err := dispatch.Read(ctx, b.invoker.As(acl.Token(secret)), endpoint.ACLTokenRead, &wire.ACLTokenGetRequest{
@@ -95,8 +98,9 @@ func (b *builder) newResolver() *aclresolver.Resolver {
 		Tokens:     &b.tokens,
 		View:       b.fsm.ACLView,
 		Server:     b.cfg.Server,
+		Inherited:  b.inheritedDefaults(),
 	}
-	if a.Trial && a.DefaultAllow() {
+	if a.Trial {
 		cfg.Trial = aclresolver.NewTrial(b.cfg.Logger.Named("acl"))
 	}
 	if !b.cfg.Server || !b.primary() {
@@ -183,10 +187,7 @@ func (b *builder) aclSettings() endpoint.ACLSettings {
 
 // defaultPolicy returns the policy in force for what no rule covers.
 func (b *builder) defaultPolicy() string {
-	if b.cfg.ACL.DefaultAllow() || !b.cfg.ACL.Enabled {
-		return "allow"
-	}
-	return "deny"
+	return string(defaults.PolicyOf(b.defaults.Load().DenyRequests))
 }
 
 // aclCopies returns which ACLs of the primary datacenter this server has copies of. The built-in ones are
@@ -280,7 +281,7 @@ func (b *builder) replicaAccess(reserved bool, token string) dispatch.Access {
 // everything, while the token of the agent is for its own node alone. An agent that allows by default, or
 // is without access control, shows the copy to all clients. It therefore copies what a client without a token may read.
 func (b *builder) replicaCaller() acl.Caller {
-	if a := b.cfg.ACL; !a.Enabled || a.DefaultAllow() {
+	if !b.defaults.Load().DenyRequests {
 		return b.callerFor(messages.TokenForRequests)
 	}
 	if b.tokens.Load().Has(messages.TokenForDNS) && endpoint.MayCopyCatalog(b.dnsAccess().Rights()) {
@@ -328,19 +329,4 @@ func (b *builder) deregisterLocal(ctx context.Context, r *wire.DeregisterRequest
 		return dispatch.Write(ctx, b.invoker.As(acl.Token(own)), endpoint.Deregister, r, new(struct{}))
 	}
 	return err
-}
-
-// sharedRoutingRisks returns a risk on a server whose ACLs separate services, but let them attract each other's traffic.
-func sharedRoutingRisks(cfg *Config) []statusrpc.Risk {
-	const key = "connect.shared_routing_requires_mesh_write"
-	if cfg.Server && cfg.Connect.Enabled && cfg.ACL.Enabled && !cfg.ACL.DefaultAllow() && !cfg.Connect.GuardSharedRouting {
-		return []statusrpc.Risk{{Key: key, Text: "any service can register as a mesh gateway, or claim an address in transparent proxies; set " + key + " to prevent that"}}
-	}
-	return nil
-}
-
-func warnOfSharedRouting(cfg *Config) {
-	for _, risk := range sharedRoutingRisks(cfg) {
-		cfg.Logger.Named("agent").Warn(risk.Text)
-	}
 }

@@ -59,7 +59,7 @@ func (b *builder) localState() actor.Producer {
 			return dispatch.Write(ctx, b.access(local.Name), endpoint.ReportCheck, r, new(struct{}))
 		},
 	}
-	if b.cfg.ACL.Enabled && b.cfg.Rights == nil {
+	if b.mayHaveACLs() && b.cfg.Rights == nil {
 		cfg.InspectToken, cfg.TokenInterval = b.inspectToken, b.tokenInterval
 	}
 	if s.CentralConfig {
@@ -160,7 +160,7 @@ func (b *builder) health() actor.Producer {
 		TLSDir:        s.CheckTLSDir,
 		Guard:         func(produce actor.Producer) actor.Producer { return guarded(produce, log, &b.healthActivity) },
 	}
-	if b.cfg.ACL.Enabled {
+	if b.mayHaveACLs() {
 		cfg.Allows = func(c acl.Caller, r acl.Right) bool { return b.invoker.As(b.orDefaultToken(c)).Rights().Allows(r) }
 	}
 	if s.AgentTLS {
@@ -208,7 +208,7 @@ func (b *builder) mesh() actor.Producer {
 	log := b.logger(mesh.Name).Named("agent").Named(mesh.Name)
 	return mesh.New(mesh.Config{
 		Logger: b.logger(mesh.Name), Server: b.cfg.Server, Node: b.node(), Datacenter: b.cfg.Node.Datacenter, DefaultDeny: b.cfg.HTTP.DenyIntentions,
-		CentralConfig: b.cfg.Services.CentralConfig, Domains: b.cfg.DNS.Domain + " " + b.cfg.DNS.AltDomain,
+		Inherited: b.inheritedDefaults(), CentralConfig: b.cfg.Services.CentralConfig, Domains: b.cfg.DNS.Domain + " " + b.cfg.DNS.AltDomain,
 		Local: &b.local, Tokens: &b.tokens, Watches: b.follower, Invoker: b.invoker, Certs: b.address(certs.Name), NoBalancing: b.cfg.GRPC.NoXDSBalancing,
 		Conditions: b.reporter(mesh.Name), DataDir: b.absoluteDataDir(),
 		Report: func(ctx context.Context, args *wire.ProxyErrorsRequest) error {

@@ -22,7 +22,7 @@ func (b *builder) status() actor.Producer {
 		Roster: b.roster(), MeshConditions: b.meshConditions, HasServices: b.hasServices,
 		Logger: b.logger(status.Name), NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Server: b.cfg.Server,
 		Own: &b.conditions, LAN: &b.lan, Routes: &b.routes, Raft: &b.raft, Autopilot: &b.autopilot, FailedNodes: b.failedNodes,
-		Conditions: b.reporter(status.Name), Gossip: b.address(lanName), Risks: slices.Concat(b.cfg.Risks, sharedRoutingRisks(&b.cfg)),
+		Conditions: b.reporter(status.Name), Gossip: b.address(lanName), Risks: b.cfg.Risks,
 		Errors: b.cfg.LogControl.RecentErrors, Settings: b.sharedSettings,
 		Send: func(ctx context.Context, report *statusrpc.Report) (statusrpc.Receipt, error) {
 			return operations.ReportStatus(ctx, b.access(status.Name), report)

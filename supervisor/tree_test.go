@@ -45,7 +45,7 @@ func withAllActors(cfg Config) Config {
 // TestActorLists compares the lists of actors in the documentation with the tree.
 func TestActorLists(t *testing.T) {
 	server, client := newFullBuilder(t), newFullBuilder(t)
-	client.cfg.Server = false
+	client.cfg.Server, client.cfg.Inherited.ACLs = false, true
 	all := map[string]bool{}
 	for file, row := range map[string]*regexp.Regexp{
 		"doc.go":                     regexp.MustCompile(`(?m)^//\t(\S+) +(.*)$`),

@@ -17,10 +17,20 @@ func aclDisabled(*request) (*answer, error) {
 	return nil, newError(http.StatusUnauthorized, wire.ErrACLDisabled.Error())
 }
 
+// The values of the header X-Consul-Default-ACL-Policy, which all responses share.
+var allowHeader, denyHeader = []string{"allow"}, []string{"deny"}
+
+func (a *api) defaultPolicy() []string {
+	if a.cfg.Defaults.Load().DenyRequests {
+		return denyHeader
+	}
+	return allowHeader
+}
+
 // withACLs returns a handler that fails while access control is off.
 func withACLs(h handler) handler {
 	return func(r *request) (*answer, error) {
-		if !r.api.cfg.Facts.ACLs {
+		if !r.api.cfg.Defaults.Load().ACLs {
 			return aclDisabled(r)
 		}
 		return h(r)

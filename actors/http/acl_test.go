@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -30,7 +31,7 @@ func TestACLDisabled(t *testing.T) {
 // withACLs turns access control on, and adds what the leader creates.
 func (s *testAgent) withACLs(t *testing.T) *api {
 	t.Helper()
-	s.cfg.Facts.ACLs = true
+	s.cfg.Defaults = defaults.New(defaults.Settings{ACLs: true})
 	entry, err := wire.Encode(wire.ACLPolicySetRequestType, &wire.ACLPolicyBatchSet{Policies: state.ACLBuiltinPolicies()})
 	if err != nil {
 		t.Fatal(err)

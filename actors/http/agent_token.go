@@ -30,7 +30,7 @@ type agentTokenRequest struct{ Token string }
 
 // setAgentToken replaces one of the tokens that this agent itself uses.
 func setAgentToken(r *request) (*answer, error) {
-	if !r.api.cfg.Facts.ACLs {
+	if !r.api.cfg.Defaults.Load().ACLs {
 		return aclDisabled(r)
 	}
 	if err := r.may(agentWrite(r)); err != nil {

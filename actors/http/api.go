@@ -1,7 +1,6 @@
 package http
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -36,18 +35,17 @@ type api struct {
 	log      *zap.Logger
 	settings *messages.Published[messages.HTTPConfig]
 
-	routes        routeTable
-	limits        *limits.Refusals
-	nameWarnings  *throttle.Shared[string]
-	auditor       *auditor // nil without an audit log
-	badTokens     *unknownTokens
-	defaultPolicy []string         // the value of a header
-	openAPI       func() *encoding // the OpenAPI document; the first call builds it
-	requests      *fair.Pool
-	writes        *fair.Pool
-	inFlight      listener.InFlight // the requests that a drain waits for
-	monitors      listener.InFlight // the log streams that report the stop
-	stopping      atomic.Bool       // the drain is for a graceful stop, not for a restart of the actor
+	routes       routeTable
+	limits       *limits.Refusals
+	nameWarnings *throttle.Shared[string]
+	auditor      *auditor // nil without an audit log
+	badTokens    *unknownTokens
+	openAPI      func() *encoding // the OpenAPI document; the first call builds it
+	requests     *fair.Pool
+	writes       *fair.Pool
+	inFlight     listener.InFlight // the requests that a drain waits for
+	monitors     listener.InFlight // the log streams that report the stop
+	stopping     atomic.Bool       // the drain is for a graceful stop, not for a restart of the actor
 
 	healthStreams     *healthstream.Hub
 	compressedStreams listener.Slots
@@ -69,7 +67,6 @@ func newAPI(closing context.Context, cfg Config, log *zap.Logger, settings *mess
 		limits:        limits.New(log).ReportTo(cfg.Conditions),
 		nameWarnings:  newNameWarnings(),
 		badTokens:     newUnknownTokens(log),
-		defaultPolicy: []string{cmp.Or(cfg.Facts.ACLDefault, "allow")},
 		requests:      fair.NewPool(cfg.Limits.MaxRequests),
 		writes:        fair.NewPool(cfg.Limits.MaxWrites),
 		closing:       closing,
@@ -253,7 +250,7 @@ func (a *api) setCommonHeaders(h http.Header) {
 
 // setAPIHeaders sets the headers of every response of Consul's API.
 func (a *api) setAPIHeaders(h http.Header) {
-	h["X-Consul-Default-Acl-Policy"] = a.defaultPolicy
+	h["X-Consul-Default-Acl-Policy"] = a.defaultPolicy()
 	if a.cfg.TranslateWANAddrs {
 		h.Set("X-Consul-Translate-Addresses", "true")
 	}

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/enroll"
 	"github.com/actor-consul/consul/actors/lib/listener"
@@ -95,9 +96,8 @@ type Config struct {
 	UnprintablePaths bool
 	// ValidateKeys rejects writes to KV keys with a ".." segment or with surrounding spaces (disable_kv_key_validation = false).
 	ValidateKeys bool
-	// DenyIntentions denies connections between services that no intention matches
-	// (default_intention_policy). Default: they are allowed.
-	DenyIntentions bool
+	// Defaults holds the ACL and intention defaults in effect. nil: ACLs are off, and intentions allow by default.
+	Defaults *defaults.Current
 	// EnableDebug serves /debug/pprof/ also without access control.
 	EnableDebug bool
 
@@ -133,22 +133,19 @@ type Metrics interface {
 
 // Facts are properties of the agent that do not change while it runs.
 type Facts struct {
-	NodeName       string
-	NodeID         string
-	Datacenter     string
-	Domains        []string // the zones of DNS
-	Server         bool
-	Bootstrap      bool
-	Version        string // version of Consul whose API this agent has: 1.19.2
-	OwnVersion     string // version of this program
-	Revision       string // short commit hash
-	BuildDate      string // RFC 3339
-	Connect        bool   // the certificate authority of the service mesh is enabled
-	GRPCPort       int    // -1: there is none
-	GRPCTLSPort    int    // the same with TLS
-	ACLs           bool   // access control is on
-	GuardOverrides bool   // registering Lua, Wasm or raw Envoy configuration needs mesh:write
-	ACLDefault     string // what happens to requests that no rule covers: allow (also if empty) or deny
+	NodeName    string
+	NodeID      string
+	Datacenter  string
+	Domains     []string // the zones of DNS
+	Server      bool
+	Bootstrap   bool
+	Version     string // version of Consul whose API this agent has: 1.19.2
+	OwnVersion  string // version of this program
+	Revision    string // short commit hash
+	BuildDate   string // RFC 3339
+	Connect     bool   // the certificate authority of the service mesh is enabled
+	GRPCPort    int    // -1: there is none
+	GRPCTLSPort int    // the same with TLS
 }
 
 // Limits are the limits on requests. A limit of 0 gets its default.

@@ -193,7 +193,7 @@ func agentConnectAuthorize(r *request) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	decision := mesh.Decide(matching, identity.Local(client.Name), ask.Target, r.api.cfg.DenyIntentions)
+	decision := mesh.Decide(matching, identity.Local(client.Name), ask.Target, r.deniesIntentions())
 	ans := jsonAnswer(authorizeResponse{decision.Allowed, decision.Reason()})
 	ans.header = cacheHeaders(false, 0)
 	return ans, nil

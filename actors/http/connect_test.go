@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/agent/certs"
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/querycache"
 	"github.com/actor-consul/consul/messages/wire"
@@ -295,7 +296,7 @@ func TestIntentionsOfPeers(t *testing.T) {
 // TestDefaultIntentionPolicy denies what no intention matches.
 func TestDefaultIntentionPolicy(t *testing.T) {
 	s := newTestAgent(t)
-	s.cfg.DenyIntentions = true
+	s.cfg.Defaults = defaults.New(defaults.Settings{DenyIntentions: true})
 	a := s.api(t)
 	for path, want := range map[string]string{
 		"/v1/connect/intentions/check?source=db&destination=web": `{"Allowed":false}`,

@@ -104,7 +104,7 @@ func (r *request) isOwnName(name string) bool {
 
 // hasOwnToken reports whether the client has sent a valid ACL token. The anonymous token's secret is public.
 func (r *request) hasOwnToken() bool {
-	if !r.api.cfg.Facts.ACLs || r.token() == "" {
+	if !r.api.cfg.Defaults.Load().ACLs || r.token() == "" {
 		return false
 	}
 	grant, ok := r.rights().(*acl.Grant)

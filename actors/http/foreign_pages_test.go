@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -88,7 +89,7 @@ func TestClientsAndProxiesAreServed(t *testing.T) {
 
 func TestOnlyAValidTokenExemptsAPage(t *testing.T) {
 	s := newTestAgent(t)
-	s.cfg.Facts.ACLs = true
+	s.cfg.Defaults = defaults.New(defaults.Settings{ACLs: true})
 	s.cfg.Invoker = dispatch.New(dispatch.Config{View: s.fsm.View, Rights: func(c acl.Caller) acl.Rights {
 		switch c {
 		case acl.Token("valid"):

@@ -41,10 +41,10 @@ func pprofRoutes(enabled bool) []route {
 	return all
 }
 
-// profile serves a profile. Without enable_debug it answers with status 404.
+// profile serves a profile. Without enable_debug or ACLs it answers with status 404.
 func profile(enabled bool, h http.HandlerFunc) handler {
 	return func(r *request) (*answer, error) {
-		if !enabled && !r.api.settings.Load().EnableDebug {
+		if !enabled && !r.api.cfg.Defaults.Load().ACLs && !r.api.settings.Load().EnableDebug {
 			return &answer{status: http.StatusNotFound}, nil
 		}
 		return &answer{stream: func(w http.ResponseWriter) { h(w, r.Request) }}, nil

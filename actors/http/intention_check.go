@@ -2,6 +2,7 @@ package http
 
 import (
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/mesh"
@@ -33,9 +34,9 @@ var intentionCheck = query[wire.IntentionQueryRequest, wire.IntentionDecision]{
 			if err != nil {
 				return nil, err
 			}
-			shown.Allowed = mesh.Decide(matching, source, destination, r.api.cfg.DenyIntentions).Allowed
+			shown.Allowed = mesh.Decide(matching, source, destination, r.deniesIntentions()).Allowed
 		}
-		if r.api.cfg.DenyIntentions && r.datacenter() == r.api.cfg.Facts.Datacenter { // this agent's proxies apply its own default
+		if r.datacenter() == r.api.cfg.Facts.Datacenter && r.deniesIntentions() { // this agent's proxies apply its own default
 			shown.Allowed, shown.DefaultPolicy = shown.Allowed && !shown.ByDefault, "deny"
 		}
 		if !r.query.Has("default-policy") {
@@ -44,6 +45,11 @@ var intentionCheck = query[wire.IntentionQueryRequest, wire.IntentionDecision]{
 		return &answer{json: shown, withoutMeta: true}, nil
 	},
 }.handle
+
+// deniesIntentions reports whether this agent denies a connection that no intention matches. Call it after a server has responded.
+func (r *request) deniesIntentions() bool {
+	return r.api.cfg.Defaults.Await(func(s defaults.Settings) bool { return s.IntentionsPending }).DenyIntentions
+}
 
 // intentionsTo returns all intentions that match a destination, or an error if the caller may not read them.
 func (r *request) intentionsTo(as dispatch.Access, datacenter, destination string) ([]*wire.Intention, error) {

@@ -82,7 +82,7 @@ func newTestAgent(t testing.TB) *testAgent {
 		Invoker: dispatch.New(dispatch.Config{
 			Features:   operations.WithoutActors(),
 			Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Raft: raft, WAN: &s.wan, QueryConfig: messages.QueryConfig{Hold: 50 * time.Millisecond},
-			ACL: endpoint.ACLSettings{Enabled: true, DefaultPolicy: "deny", DownPolicy: "extend-cache", NodeName: nodeName}, // the routes need Facts.ACLs, too
+			ACL: endpoint.ACLSettings{Enabled: true, DefaultPolicy: "deny", DownPolicy: "extend-cache", NodeName: nodeName}, // the routes need Defaults, too
 			Authority: actortest.Spawn(t, s.sys, authority.New(authority.Config{
 				Logger: zap.NewNop(), Datacenter: "dc1", Raft: raft, Status: &s.status, View: s.fsm.View, Published: new(messages.Published[messages.CAHealth]),
 			}), authority.Name),

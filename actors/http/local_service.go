@@ -179,13 +179,19 @@ func agentRegister(r *request) (*answer, error) {
 	return r.registerLocalService(msg)
 }
 
-// mayOverrideEnvoy requires mesh:write for Envoy overrides in a registration or its sidecar, if the agent is configured to. The
+// mayOverrideEnvoy requires mesh:write for the Envoy overrides that a registration or its sidecar adds, if that guard is on. The
 // servers check again, but the agent configures its proxies whether or not the catalog accepts them.
 func (r *request) mayOverrideEnvoy(msg *messages.RegisterService) error {
-	for ; msg != nil && r.api.cfg.Facts.GuardOverrides; msg = msg.Sidecar {
-		if found := overrides.InProxy(&msg.Service.Proxy); len(found) > 0 {
+	for ; msg != nil && r.api.cfg.Defaults.Load().GuardEnvoyOverrides; msg = msg.Sidecar {
+		var approved overrides.List
+		if view := load(r.api.cfg.LocalView); view != nil {
+			if stored := view.Services[msg.Service.ID]; stored != nil && stored.Proxy.DestinationServiceName == msg.Service.Proxy.DestinationServiceName {
+				approved = overrides.InProxy(&stored.Proxy)
+			}
+		}
+		if added, ok := overrides.InProxy(&msg.Service.Proxy).Added(approved); ok {
 			if err := r.may(acl.MeshWrite); err != nil {
-				return found[0].Denied(err)
+				return added.Denied(err)
 			}
 		}
 	}

@@ -390,5 +390,5 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		{path: "/", verbs: []verb{get(index).needing(anyone), head(index).needing(anyone)}, noAPIHeaders: true},
 		{path: "/robots.txt", verbs: []verb{get(robots).needing(anyone)}, noAPIHeaders: true},
 	}
-	return append(append(all, aclRoutes()...), pprofRoutes(cfg.EnableDebug || cfg.Facts.ACLs)...)
+	return append(append(all, aclRoutes()...), pprofRoutes(cfg.EnableDebug)...)
 }

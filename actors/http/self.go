@@ -109,7 +109,7 @@ func stats(cfg *Config) map[string]map[string]string {
 			"version":    runtime.Version(),
 		},
 	}
-	if f.ACLs {
+	if cfg.Defaults.Load().ACLs {
 		all["consul"]["acl"] = "enabled"
 	}
 	for name, published := range map[string]*messages.Published[messages.PoolView]{"serf_lan": cfg.LANView, "serf_wan": cfg.WANView} {

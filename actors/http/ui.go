@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 
 	"go.uber.org/zap"
 
@@ -25,10 +26,7 @@ func (a *api) uiRoutes() []route {
 		}
 		h = http.StripPrefix(strings.TrimSuffix(cfg.Path, "/"), http.FileServer(ownFiles{http.Dir(cfg.Dir)}))
 	} else {
-		h = ui.New(ui.Config{
-			API: a, Path: cfg.Path, Datacenter: a.cfg.Facts.Datacenter, ACLs: a.cfg.Facts.ACLs, ReadOnly: cfg.ReadOnly, Secret: a.uiSecret, Dashboards: cfg.Dashboards, MaxValue: a.cfg.Limits.KVMaxValueSize,
-			MaxForm: a.maxForm(), Secure: a.isSecure(), PrimaryDatacenter: a.cfg.Invoker.PrimaryDatacenter, LeavePlan: a.cfg.LeavePlan,
-		})
+		h = a.builtInUI()
 	}
 	page := handleWith(h)
 	home := func(*request) (*answer, error) {
@@ -50,6 +48,21 @@ func (a *api) uiRoutes() []route {
 		}
 	}
 	return all
+}
+
+// builtInUI returns the web interface. It has a variant with logins and one without, because a client agent follows its servers.
+func (a *api) builtInUI() http.Handler {
+	cfg := a.cfg.UI
+	variant := func(acls bool) func() http.Handler {
+		return sync.OnceValue(func() http.Handler {
+			return ui.New(ui.Config{
+				API: a, Path: cfg.Path, Datacenter: a.cfg.Facts.Datacenter, ACLs: acls, ReadOnly: cfg.ReadOnly, Secret: a.uiSecret, Dashboards: cfg.Dashboards, MaxValue: a.cfg.Limits.KVMaxValueSize,
+				MaxForm: a.maxForm(), Secure: a.isSecure(), PrimaryDatacenter: a.cfg.Invoker.PrimaryDatacenter, LeavePlan: a.cfg.LeavePlan,
+			})
+		})
+	}
+	byACLs := map[bool]func() http.Handler{false: variant(false), true: variant(true)}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { byACLs[a.cfg.Defaults.Load().ACLs]().ServeHTTP(w, r) })
 }
 
 func (a *api) isSecure() bool { return a.cfg.Credentials != nil && a.cfg.Credentials.Load() != nil }

@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strconv"
 
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -14,7 +15,7 @@ type StatsConfig struct {
 
 	Server    bool
 	Bootstrap bool
-	ACLs      bool
+	Defaults  *defaults.Current // nil: ACLs are off
 
 	LAN  *messages.Published[messages.PoolView]   // required
 	WAN  *messages.Published[messages.PoolView]   // nil where there is no WAN pool
@@ -68,7 +69,7 @@ func load[T any](c *messages.Published[T]) *T {
 // consulStats returns the group about the role of this agent in its cluster.
 func consulStats(cfg StatsConfig, lan, wan *messages.PoolView, raft *messages.RaftStatus) map[string]string {
 	acl := "disabled"
-	if cfg.ACLs {
+	if cfg.Defaults.Load().ACLs {
 		acl = "enabled"
 	}
 	if !cfg.Server {

@@ -16,7 +16,7 @@ type Needs struct {
 	Server    bool // a server needs no agent token
 	Secondary bool // only servers of secondary datacenters use the replication token
 	DNS       bool // the DNS port is enabled
-	ACLs      bool // acl.enabled
+	ACLs      bool // acl.enabled is set or inherited
 	Managed   bool // the leader provides the agent and DNS tokens
 	OwnDNS    bool // with Managed: the leader provides no DNS token
 }

@@ -14,6 +14,7 @@
 package tokens
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -45,6 +46,8 @@ type Config struct {
 
 	// Managed returns the latest tokens from the leader of a secure cluster. Optional.
 	Managed func() map[messages.TokenUse]string
+	// Recheck keeps the agent's cache of clients' tokens up to date. It runs on a goroutine until the actor stops. Optional.
+	Recheck func(context.Context)
 }
 
 // New returns the producer of a tokens actor.
@@ -71,6 +74,8 @@ type tokensActor struct {
 	*shared
 	queue []*messages.SetAgentToken // the first is being written to disk
 	check checking
+
+	stopRecheck context.CancelFunc
 }
 
 // The actor sends these messages to itself, from the goroutine that uses the disk.
@@ -90,6 +95,7 @@ type (
 func (a *tokensActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
+		a.startRecheck()
 		a.readManaged()
 		a.started(ctx)
 	case *credentialrpc.Apply:
@@ -115,12 +121,21 @@ func (a *tokensActor) Receive(ctx actor.Context) {
 		a.checked(ctx, msg)
 	case *actor.Stopping, *actor.Restarting:
 		a.check.stop()
+		a.stopRecheck()
 		for _, r := range a.queue {
 			r.Refuse(messages.ErrUnavailable)
 		}
 		a.queue = nil
 	default:
 		mailbox.Unhandled(a.log, msg)
+	}
+}
+
+func (a *tokensActor) startRecheck() {
+	var running context.Context
+	running, a.stopRecheck = context.WithCancel(context.Background())
+	if a.cfg.Recheck != nil {
+		go a.cfg.Recheck(running)
 	}
 }
 

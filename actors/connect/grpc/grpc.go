@@ -35,6 +35,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/listener"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
@@ -68,7 +69,7 @@ type Config struct {
 	MaxConnsPerClient int                // unauthenticated connections from one address; 0: no limit
 	MaxCalls          int                // open calls of all clients; 0: DefaultMaxCalls
 	Conditions        condition.Reporter // for rejected callers; optional
-	DefaultAllow      bool               // ACLs are off or allow by default, so each call counts as authenticated
+	Defaults          *defaults.Current  // unless ACLs deny by default, each call counts as authenticated; nil: ACLs are off
 
 	Server     bool   // this agent is a server
 	NodeName   string // required

@@ -24,6 +24,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/querycache"
@@ -61,6 +62,8 @@ func newFixture(t *testing.T) *fixture {
 	t.Cleanup(cancel)
 	inv := dispatch.New(dispatch.Config{Features: operations.WithoutActors(), Datacenter: "dc1", View: f.store.View, Status: raft, Follow: func(q *querycache.Query) { go q.Follow(ctx) }})
 	f.cfg = Config{
+		Defaults: defaults.New(defaults.Settings{ACLs: true, DenyRequests: true}),
+
 		Logger: zap.NewNop(), Plain: Port{Listeners: []messages.Listener{{Network: "tcp", Address: "127.0.0.1:0"}}},
 		Server: true, NodeName: "a", NodeID: idOf("a"), Datacenter: "dc1", Connect: true,
 		Invoker: inv, Watches: watch.New(inv), DNS: &messages.Published[messages.DNSResponder]{}, Bound: &messages.Published[[2][]net.Addr]{},

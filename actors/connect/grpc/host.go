@@ -3,6 +3,7 @@ package grpc
 import (
 	"slices"
 
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
@@ -11,10 +12,10 @@ import (
 
 // Host is what built-in proxies need to know about the agent's machine; see proxy.Machine.
 type Host struct {
-	Local            *messages.Published[messages.LocalView] // nil: proxies get no proxy.Machine
-	Listeners        []messages.Listener                     // all of the agent's
-	DataDir          string                                  // absolute
-	ExclusiveTargets bool
+	Local     *messages.Published[messages.LocalView] // nil: proxies get no proxy.Machine
+	Listeners []messages.Listener                     // all of the agent's
+	DataDir   string                                  // absolute
+	Defaults  *defaults.Current                       // nil: no guard is on
 }
 
 // keysOf returns the keys of the ports and sockets that a proxy uses.
@@ -32,7 +33,7 @@ func keysOf(snap *proxy.Snapshot) map[string]bool {
 
 // describe returns the proxy.Machine of a proxy that uses the ports with these keys.
 func (h *Host) describe(view *messages.LocalView, s *wire.NodeService, keys map[string]bool, readable func(service string) bool) *proxy.Machine {
-	host := &proxy.Machine{Claims: map[string][]proxy.Claim{}, DataDir: h.DataDir, ExclusiveTargets: h.ExclusiveTargets}
+	host := &proxy.Machine{Claims: map[string][]proxy.Claim{}, DataDir: h.DataDir, ExclusiveTargets: h.Defaults.Load().GuardSharedRouting}
 	if config := view.Central[s.ID]; config != nil {
 		var defaults wire.ConnectProxyConfig
 		mesh.Complete(&defaults, config)

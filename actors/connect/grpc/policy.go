@@ -148,7 +148,7 @@ func (s *services) authenticate(c *call, p policy, access dispatch.Access) error
 			return s.slowDown(c, err)
 		}
 	}
-	if s.cfg.DefaultAllow || p.checkToken != nil && needsToken(access) == nil {
+	if !s.cfg.Defaults.Load().DenyRequests || p.checkToken != nil && needsToken(access) == nil {
 		c.authenticate()
 	}
 	return c.conn.checkLimit()

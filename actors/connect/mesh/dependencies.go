@@ -89,6 +89,24 @@ func (dep settingsOf) watch(ctx context.Context, s *source, deliver func(any, er
 	read(ctx, s, s.caller, endpoint.ResolveServiceConfig, args, nil, deliver)
 }
 
+// defaultIntentionPolicy watches whether the inherited default denies. It has no result until the agent knows the servers' policy.
+type defaultIntentionPolicy struct{}
+
+func (defaultIntentionPolicy) watch(ctx context.Context, s *source, deliver func(any, error)) {
+	go func() {
+		for ctx.Err() == nil {
+			settings, replaced := s.Inherited.Watch()
+			if !settings.IntentionsPending {
+				deliver(&settings.DenyIntentions, nil)
+			}
+			select {
+			case <-replaced:
+			case <-ctx.Done():
+			}
+		}
+	}()
+}
+
 // rootsOf watches the mesh's CA roots.
 type rootsOf struct{}
 

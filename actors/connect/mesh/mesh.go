@@ -33,6 +33,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/mailbox"
 	"github.com/actor-consul/consul/actors/lib/watch"
@@ -59,6 +60,8 @@ type Config struct {
 	Datacenter  string     // required
 	DefaultDeny bool       // connections are denied unless an intention allows them
 	Domains     string     // the DNS domains, separated by spaces
+
+	Inherited *defaults.Current // replaces DefaultDeny on a client agent that takes it from its servers; optional
 
 	CentralConfig bool // merge config entries into locally registered proxies
 

@@ -256,7 +256,8 @@ func (a *proxyActor) change(ctx actor.Context) {
 
 // update builds a snapshot, watches its dependencies, and delivers it unless a watch is still pending.
 func (a *proxyActor) update(ctx actor.Context) {
-	next := messages.ProxyUpdate{Snapshot: a.results.buildSnapshot(settings{datacenter: a.cfg.Datacenter, defaultDeny: a.cfg.DefaultDeny, domains: a.cfg.Domains}, a.key)}
+	own := settings{datacenter: a.cfg.Datacenter, defaultDeny: a.cfg.DefaultDeny, inheritsDefault: a.cfg.Inherited != nil, domains: a.cfg.Domains}
+	next := messages.ProxyUpdate{Snapshot: a.results.buildSnapshot(own, a.key)}
 	a.syncWatches(ctx, next.Snapshot != nil)
 	if a.latest.Snapshot == nil && next.Snapshot != nil && a.results.awaitsAddresses(next.Snapshot) {
 		next.Snapshot = nil // later snapshots do not wait, because they may revoke an intention

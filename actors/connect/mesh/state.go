@@ -57,6 +57,8 @@ type settings struct {
 	datacenter  string
 	defaultDeny bool
 	domains     string // the DNS domains, separated by spaces
+
+	inheritsDefault bool // defaultIntentionPolicy replaces defaultDeny
 }
 
 // buildSnapshot builds a proxy's config snapshot. It returns nil while data that the proxy needs to start is missing.
@@ -71,6 +73,10 @@ func (res *watchResults) buildSnapshot(s settings, key proxyKey) *proxy.Snapshot
 	snap.Roots = need[wire.IndexedCARoots](res, rootsOf{})
 	entry := need[wire.ConfigEntryResponse](res, entryOf{api.MeshConfig, api.MeshConfigMesh})
 	able := snap.Roots != nil && entry != nil
+	if s.inheritsDefault { // a guess would either admit connections or cut a running proxy's
+		deny := need[bool](res, defaultIntentionPolicy{})
+		snap.DefaultDeny, able = deny == nil || *deny, able && deny != nil
+	}
 	if entry != nil {
 		snap.Mesh, _ = wire.PlainEntry(entry.Entry).(*api.MeshConfigEntry)
 		snap.Curves = cached(res, entry, func() curves.Mesh {

@@ -23,8 +23,8 @@ func (i Inspection) Exists() bool { return i.Here != nil }
 // Inspect interprets the result of an expanded ACL.TokenRead. It returns an error if that says nothing about the token. Unlike Rights,
 // it applies neither a cache nor the down policy.
 func (r *Resolver) Inspect(secret string, reply *wire.ACLTokenResponse, err error) (Inspection, error) {
-	opts := r.cfg.Options
-	opts.DefaultAllow = opts.DefaultAllow || !r.cfg.Enabled
+	opts := r.options()
+	opts.DefaultAllow = opts.DefaultAllow || !r.enabled()
 	switch {
 	case notYet(secret, err) && (opts.DefaultAllow || secret == wire.ACLTokenAnonymousSecret),
 		err != nil && !errors.Is(err, wire.ErrACLNotFound):

@@ -215,7 +215,7 @@ func (r *Resolver) identityRules(identities []*wire.ACLIdentities) (all []named)
 func (r *Resolver) recovery() acl.Rights {
 	rules := fmt.Sprintf("agent %q { policy = \"write\" }\nnode_prefix \"\" { policy = \"read\" }", r.cfg.NodeName)
 	return &acl.Grant{
-		Rights:   r.compileAll([]named{{"the recovery token", rules}}, r.cfg.Options),
+		Rights:   r.compileAll([]named{{"the recovery token", rules}}, r.options()),
 		Accessor: "agent-recovery:" + r.cfg.NodeName,
 	}
 }

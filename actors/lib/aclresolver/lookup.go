@@ -19,6 +19,9 @@ type lookup struct {
 // permissions nor the down policy may be used.
 func (r *Resolver) refresh(secret string, t *remoteToken) error {
 	t.mu.Lock()
+	if t.rights != nil && t.options != r.options() { // the servers' default policy has changed
+		t.rights = nil
+	}
 	if (t.rights != nil || t.missing != nil) && wallclock.Since(t.at) < fresh {
 		t.mu.Unlock()
 		return nil

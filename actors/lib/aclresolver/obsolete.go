@@ -1,8 +1,6 @@
 package aclresolver
 
 import (
-	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -11,14 +9,12 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// A client agent does not learn that an unused token was deleted, and the down policy needs idle tokens during an outage. After maxIdle
-// without a use, and if minRemembered new tokens have arrived since, it therefore queries a server, and forgets the token if it no
-// longer exists. Above maxRemembered tokens, it forgets idle ones without a query. It keeps its own tokens.
+// A client agent keeps idle tokens, because the down policy needs them during an outage. A token is idle after maxIdle without a use, if
+// minRemembered new tokens have arrived since. Above maxRemembered tokens, the agent forgets the idle ones, except its own.
 const (
 	maxIdle       = 3 * time.Minute
 	minRemembered = 1024
 	maxRemembered = maxCached / 2
-	recheckDelay  = 5 * time.Millisecond // between two queries
 )
 
 // deleted reports whether a token is no longer in this server's state. An outdated grant of an existing token stays, because blocking
@@ -38,36 +34,9 @@ func (r *Resolver) superseded(secret string, t *remoteToken) bool {
 		return false
 	case missing:
 		return true
-	case !idle || r.isOwn(secret):
-		return false
-	case r.remoteTokens.count.Load() > maxRemembered:
-		return true
 	default:
-		return r.recheck(secret, t, at)
+		return idle && r.remoteTokens.count.Load() > maxRemembered && !r.isOwn(secret)
 	}
-}
-
-// recheck updates an idle token's permissions, and reports whether the token no longer exists. The token stays idle.
-func (r *Resolver) recheck(secret string, t *remoteToken, idleSince time.Time) (gone bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
-	defer cancel()
-	wallclock.Pause(ctx, recheckDelay)
-	reply, err := r.cfg.Remote.ReadAsAgent(ctx, &wire.ACLTokenGetRequest{
-		TokenID: secret, TokenIDType: wire.ACLTokenBySecret, Expanded: true, Datacenter: r.cfg.Datacenter,
-		QueryOptions: wire.QueryOptions{AllowStale: true},
-	})
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch {
-	case t.reading != nil || !t.at.Equal(idleSince): // a request has used it meanwhile
-		return false
-	case err != nil:
-		return errors.Is(err, wire.ErrACLNotFound)
-	case reply.Token == nil, reply.Token.Local && reply.SourceDatacenter != r.cfg.Datacenter:
-		return true
-	}
-	t.rights = r.remoteGrant(secret, reply)
-	return false
 }
 
 // isOwn reports whether the agent uses a token for itself, for DNS or for requests without a token.

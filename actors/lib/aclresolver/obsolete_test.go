@@ -103,25 +103,20 @@ func TestClientAgentForgetsOnlyDeletedTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newChurn(func(secret string) (string, error) {
 			switch secret {
-			case "1":
+			case "1", "2", wire.ACLTokenAnonymousSecret:
 				return "web", nil
-			case "2":
-				return "", wire.ErrNoLeader
 			case "3": // it has lost the permission
 				return "db", nil
 			default:
 				return "", wire.ErrACLNotFound
 			}
 		})
-		const n = minRemembered
-		c.use(0, 3*n, time.Millisecond)
-		c.wantInOutage(t, 0, 3*n, 3*n)
-		c.use(3*n, 6*n, time.Hour)
-		if known, unknown := c.remoteTokens.count.Load(), c.newTokens.count.Load(); known > 2*(n+5) || unknown > minSwept {
+		go c.Recheck(t.Context())
+		c.use(0, 8*minSwept, minRecheckPeriod)
+		if known, unknown := c.remoteTokens.count.Load(), c.newTokens.count.Load(); known > 2*minSwept || unknown > minSwept {
 			t.Errorf("%d known and %d new tokens are cached", known, unknown)
 		}
-		c.wantInOutage(t, 5*n, 6*n, n)
-		c.wantInOutage(t, 0, 3, 3)
+		c.wantInOutage(t, 1, 3, 2)
 		c.wantInOutage(t, 3, 10, 0)
 	})
 }

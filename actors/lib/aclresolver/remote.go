@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
@@ -22,7 +23,7 @@ type Remote struct {
 	// Read asks a server for a token with its policies and roles (ACL.TokenRead). Required.
 	Read func(context.Context, *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error)
 	// ReadAsAgent is Read with the agent's own token, for idle tokens. It does not count towards limits.rpc_rate, and a server does not
-	// log a deleted token as a client's attempt to use it. Required on client agents.
+	// log a deleted token as a client's attempt to use it. Required for Recheck.
 	ReadAsAgent func(context.Context, *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error)
 
 	// Protected reports whether some of the servers deny by default. Another server that says that access control is
@@ -66,18 +67,27 @@ type remoteToken struct {
 	added   int64      // remoteTokens.added when a server last confirmed the token for a request
 	reading *lookup    // the lookup in flight, or nil
 	pending time.Time  // when the current series of unanswered lookups began; zero after an answer
+
+	confirmed time.Time   // when a server last returned the token, for a request or a recheck
+	doubted   bool        // the last recheck failed although the servers resolved other tokens, so the down policy does not extend it
+	options   acl.Options // with which rights were compiled
 }
 
 // remote returns the rights of a token at a client agent.
 func (r *Resolver) remote(secret string) acl.Rights {
-	if until := r.disabledUntil.Load(); until != nil && time.Now().Before(*until) {
+	if until := r.disabledUntil.Load(); until != nil && time.Now().Before(*until) && !r.protected() {
 		return acl.Everything
 	}
 	t, ok := r.remoteTokens.get(secret)
 	if !ok {
 		t = r.newToken(secret)
 	}
+	pending := r.cfg.Inherited.Load().ACLPending
 	err := r.refresh(secret, t)
+	if pending && err == nil && t.due(0) { // a server has responded, so the agent is about to learn the default policy
+		r.cfg.Inherited.Await(func(s defaults.Settings) bool { return s.ACLPending })
+		err = r.refresh(secret, t)
+	}
 	if err != nil {
 		return &acl.Unresolved{Err: err}
 	}
@@ -85,6 +95,8 @@ func (r *Resolver) remote(secret string) acl.Rights {
 	defer t.mu.Unlock()
 	return r.remoteRights(t)
 }
+
+func (r *Resolver) protected() bool { return r.cfg.Remote.Protected != nil && r.cfg.Remote.Protected() }
 
 // newToken returns the entry of a token that no server has known yet. Anybody can send any number of such
 // secrets, of any length: they take no room from the tokens that exist, and only their digests are kept.
@@ -115,10 +127,10 @@ func (r *Resolver) remoteRights(t *remoteToken) acl.Rights {
 	case "deny":
 		return r.down(false)
 	default:
-		if t.rights != nil {
+		if t.rights != nil && !t.doubted {
 			return t.rights
 		}
-		return r.down(r.cfg.Options.DefaultAllow)
+		return r.down(r.options().DefaultAllow)
 	}
 }
 
@@ -131,7 +143,7 @@ func (r *Resolver) down(allow bool) acl.Rights {
 	}
 	err := unchecked(cause.Error())
 	if allow {
-		return &acl.Grant{Rights: r.compileAll(nil, r.cfg.Options).Rights(), Accessor: endpoint.DownAccessor, Unchecked: err}
+		return &acl.Grant{Rights: r.compileAll(nil, r.options()).Rights(), Accessor: endpoint.DownAccessor, Unchecked: err}
 	}
 	return &acl.Unresolved{Err: err}
 }
@@ -158,25 +170,23 @@ func (r *Resolver) readRemote(secret string, t *remoteToken) (answered bool) {
 		t.rights, t.at = nil, time.Now()
 		t.missing = fmt.Errorf("%w: This is a local token in datacenter %q", wire.ErrPermissionDenied, reply.SourceDatacenter)
 	case err == nil && reply.Token != nil:
-		grant := r.remoteGrant(secret, reply)
-		if was, ok := t.rights.(*acl.Grant); ok {
-			r.succeed(grant, was)
-		}
-		t.rights, t.missing, t.at = grant, nil, time.Now()
+		r.confirm(secret, t, reply)
+		t.at = time.Now()
 		r.tokenSource.Store(new(reply.SourceDatacenter))
 		if reply.Token.Expires() {
 			expires = reply.Token.ExpirationTime
 		}
 		r.remoteTokens.put(secret, t)
 		t.added = r.remoteTokens.added.Load()
-	case r.cfg.Options.DefaultAllow && notYet(secret, err):
-		t.rights, t.missing, t.at = r.remoteGrant(wire.ACLTokenAnonymousSecret, &wire.ACLTokenResponse{Token: anonymousToken}), nil, time.Now()
+	case r.options().DefaultAllow && notYet(secret, err):
+		r.confirm(wire.ACLTokenAnonymousSecret, t, &wire.ACLTokenResponse{Token: anonymousToken})
+		t.at = time.Now()
 	case err == nil || errors.Is(err, wire.ErrACLNotFound):
 		t.rights, t.missing, t.at = nil, wire.ErrACLNotFound, time.Now()
-	case errors.Is(err, wire.ErrACLDisabled) && (r.cfg.Remote.Protected == nil || !r.cfg.Remote.Protected()):
+	case errors.Is(err, wire.ErrACLDisabled) && !r.protected():
 		until := time.Now().Add(disabledFor)
 		r.disabledUntil.Store(&until)
-		t.rights, t.missing, t.at = acl.Everything, nil, time.Now()
+		t.rights, t.missing, t.at, t.options = acl.Everything, nil, time.Now(), r.options()
 	default: // no server answers: the last answer stays, also that the token does not exist
 		return false
 	}
@@ -199,13 +209,18 @@ func identitiesOf(reply *wire.ACLTokenResponse) []*wire.ACLIdentities {
 	return identities
 }
 
-func (r *Resolver) remoteGrant(secret string, reply *wire.ACLTokenResponse) *acl.Grant {
-	rules := r.rulesInEffect(reply.ExpandedPolicies, identitiesOf(reply))
+// confirm stores the permissions of a token that a server has returned. The caller holds the lock of t.
+func (r *Resolver) confirm(secret string, t *remoteToken, reply *wire.ACLTokenResponse) {
+	rules, options := r.rulesInEffect(reply.ExpandedPolicies, identitiesOf(reply)), r.options()
 	slices.SortFunc(rules, func(a, b named) int { return cmp.Compare(a.name, b.name) }) // a server's order must not change the acl.Class
-	return &acl.Grant{
-		Rights:    r.rightsOf(r.compileAll(rules, r.cfg.Options), reply.Token.AccessorID),
+	grant := &acl.Grant{
+		Rights:    r.rightsOf(r.compileAll(rules, options), reply.Token.AccessorID),
 		Accessor:  reply.Token.AccessorID,
 		Local:     reply.Token.Local,
 		Anonymous: secret == wire.ACLTokenAnonymousSecret,
 	}
+	if was, ok := t.rights.(*acl.Grant); ok {
+		r.succeed(grant, was)
+	}
+	t.rights, t.missing, t.options, t.confirmed, t.doubted = grant, nil, options, time.Now(), false
 }

@@ -25,6 +25,7 @@ import (
 	"weak"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -40,6 +41,9 @@ type Config struct {
 	Options    acl.Options                               // the settings that decide together with the rules
 	Tokens     *messages.Published[messages.AgentTokens] // required: the agent's own tokens
 	View       func() *state.View                        // required on servers: the newest state
+
+	// Inherited replaces Enabled and Options.DefaultAllow on a client agent that takes them from its servers. Optional.
+	Inherited *defaults.Current
 
 	// Tolerant gives clients whose token does not exist the rights of the anonymous token. It is for a server that
 	// checks no tokens itself.
@@ -93,6 +97,16 @@ func New(cfg Config) *Resolver {
 	return r
 }
 
+func (r *Resolver) enabled() bool { return r.cfg.Enabled || r.cfg.Inherited.Load().ACLs }
+
+func (r *Resolver) options() acl.Options {
+	options := r.cfg.Options
+	if r.cfg.Inherited != nil {
+		options.DefaultAllow = !r.cfg.Inherited.Load().DenyRequests
+	}
+	return options
+}
+
 // ruleSet identifies rules by their digest, together with what holds where there is none.
 type ruleSet struct {
 	digest [sha256.Size]byte
@@ -136,7 +150,7 @@ func (r *Resolver) Rights(c acl.Caller) acl.Rights { return r.rights(c, r.remote
 // rights calls remote for a token that only other servers can resolve.
 func (r *Resolver) rights(c acl.Caller, remote func(secret string) acl.Rights) acl.Rights {
 	secret, isToken := c.Secret()
-	if !r.cfg.Enabled || !isToken {
+	if !isToken || !r.enabled() {
 		return acl.Unrestricted(c)
 	}
 	switch secret {

@@ -79,7 +79,7 @@ func trialName(r acl.Right) string {
 
 // rightsOf returns the rights of a token with these rules.
 func (r *Resolver) rightsOf(rules *acl.Authorizer, accessor string) acl.Rights {
-	if r.cfg.Trial == nil {
+	if r.cfg.Trial == nil || !r.options().DefaultAllow {
 		return rules.Rights()
 	}
 	if accessor == wire.ACLTokenAnonymousID {

@@ -47,7 +47,7 @@ var (
 	})
 	ACLNotEnabled = define(Definition{
 		Cause: "acl-not-enabled", Severity: statusrpc.Warning, Summary: "ACLs are enabled on the servers, but not on an agent",
-		Remedy: []statusrpc.Step{restartAfter("On {node}, set acl.enabled = true and the servers' acl.default_policy.")},
+		Remedy: []statusrpc.Step{restartAfter("On {node}, set acl.enabled = true, and on a server also the other servers' acl.default_policy.")},
 	})
 	ReplicationFailing = define(Definition{
 		Cause: "replication-failing", Severity: statusrpc.Warning, Summary: "Replication from the primary datacenter is failing",

@@ -14,8 +14,8 @@ import (
 )
 
 // Some settings of a service attract traffic that is not addressed to its name: the kind mesh-gateway, and the addresses that
-// transparent proxies intercept. With connect.shared_routing_requires_mesh_write, every new claim needs mesh:write. That is not the
-// default, because Nomad registers gateways with a plain service identity. A claim to another service's cluster IP always needs it.
+// transparent proxies intercept. With connect.shared_routing_requires_mesh_write, every new claim needs mesh:write. That is the
+// default if ACLs deny by default. A claim to another service's cluster IP always needs it.
 // A claim that is already stored can be written again.
 
 // ErrClaimDenied is wrapped by the error for every denied claim.
@@ -23,7 +23,7 @@ var ErrClaimDenied = wire.NewErrorAfter(`Permission denied: [^"]*'mesh:write'.* 
 
 // mayClaim authorizes a new claim. contested reports whether it takes another service's cluster IP, and may be nil.
 func mayClaim(env *Env, what string, contested func() bool) error {
-	why := "connect.shared_routing_requires_mesh_write is set"
+	why := "connect.shared_routing_requires_mesh_write is on"
 	if !env.ACL.GuardSharedRouting {
 		if contested == nil || env.allows(acl.MeshWrite) || !contested() {
 			return nil

@@ -72,7 +72,7 @@ func (f *files) replaceNodeID(configured string) error {
 // behind an address of several agents. Others keep one of their own in the data directory.
 func (f *files) uiSecret(rt *config.Runtime, log *zap.Logger) []byte {
 	switch {
-	case rt.UI.Path == "" || !rt.ACL.Enabled, rt.Secure && rt.Server: // secure servers derive it from their credentials
+	case rt.UI.Path == "" || !rt.ACL.Enabled && !rt.Inherited().ACLs, rt.Secure && rt.Server: // secure servers derive it from their credentials
 		return nil
 	case rt.EncryptKey != "" && !rt.Secure: // a secure cluster retires that key, but removed nodes still know it
 		return []byte(rt.EncryptKey)

@@ -94,7 +94,10 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 			ThroughGateways: rt.Connect.ThroughGateways, PrimaryGateways: discover.Agents(rt.PrimaryGateways), Interval: rt.PrimaryGatewaysInterval,
 		},
 
-		ACL:     rt.ACL.ACLConfig,
+		ACL: rt.ACL.ACLConfig,
+
+		Inherited: rt.Inherited(),
+
 		Connect: connect(rt.Connect),
 		DNS:     supervisor.DNS{Addrs: addresses(rt.DNSListeners), Domain: rt.Domain, AltDomain: rt.AltDomain},
 		HTTP:    httpSettings(rt),

@@ -33,7 +33,7 @@ func refusalAdvice(refused api.StatusError) string {
 	case strings.Contains(text, "in a secondary datacenter"), strings.Contains(text, "`consul status`"):
 		return ""
 	case strings.Contains(text, "ACL support disabled"):
-		return "Set acl.enabled = true in the configuration of all servers and of this agent, and restart them."
+		return "Set acl.enabled = true and acl.default_policy on all servers, remove acl.enabled = false from this agent, and restart them."
 	case strings.HasPrefix(text, "ACL system must be bootstrapped"):
 		return "This cluster has no tokens yet. Run `consul acl bootstrap` once, and pass the token that it prints with -token."
 	case text == "ACL not found":

@@ -12,13 +12,14 @@ func TestFirstACLs(t *testing.T) {
 	datacenter = "dc7"
 	acl {
 		enabled = true
+		default_policy = "deny"
 		bootstrap {
 			policies { name = "app"  rules = "key_prefix \"app/\" { policy = \"write\" }" }
 			policies { name = "ops"  rules = "operator = \"read\""  datacenters = ["dc7"] }
 			tokens { secret_id = "` + firstSecret + `"  policies = ["app", "global-management"]  service_identities = ["web"]  node_identities = ["n1"] }
 		}
 	}`
-	json := `{"datacenter": "dc7", "acl": {"enabled": true, "bootstrap": {
+	json := `{"datacenter": "dc7", "acl": {"enabled": true, "default_policy": "deny", "bootstrap": {
 		"policies": [{"name": "app", "rules": "key_prefix \"app/\" { policy = \"write\" }"}, {"Name": "ops", "Rules": "operator = \"read\"", "Datacenters": ["dc7"]}],
 		"tokens": {"SecretID": "` + firstSecret + `", "Policies": ["app", "global-management"], "ServiceIdentities": ["web"], "NodeIdentities": ["n1"]}}}}`
 	for _, text := range []string{hcl, json} {
@@ -56,7 +57,7 @@ func TestFirstACLMistakes(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, _, err := Load(args(t, "-dev", "-hcl", `acl { enabled = true  bootstrap { `+tt.hcl+` } }`))
+			_, _, err := Load(args(t, "-dev", "-hcl", `acl { enabled = true  default_policy = "deny"  bootstrap { `+tt.hcl+` } }`))
 			if err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Fatalf("got %v, want %q", err, tt.want)
 			}

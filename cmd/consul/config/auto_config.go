@@ -137,9 +137,16 @@ func (m *merger) addGiven(c *wire.AgentConfig) error {
 	put("primary_datacenter", c.PrimaryDatacenter)
 	put("node_name", c.NodeName)
 	if a := c.ACL; a != nil {
-		own := map[string]any{"enabled": a.Enabled, "enable_key_list_policy": a.EnableKeyListPolicy}
+		own := map[string]any{"enable_key_list_policy": a.EnableKeyListPolicy}
+		// The agent keeps this response for good, so it inherits permissive settings instead: the servers may become stricter.
+		if a.Enabled {
+			own["enabled"] = true
+		}
+		if a.Enabled && a.DefaultPolicy == "deny" {
+			own["default_policy"] = a.DefaultPolicy
+		}
 		for key, text := range map[string]string{
-			"policy_ttl": a.PolicyTTL, "role_ttl": a.RoleTTL, "token_ttl": a.TokenTTL, "down_policy": a.DownPolicy, "default_policy": a.DefaultPolicy,
+			"policy_ttl": a.PolicyTTL, "role_ttl": a.RoleTTL, "token_ttl": a.TokenTTL, "down_policy": a.DownPolicy,
 		} {
 			if text != "" {
 				own[key] = text

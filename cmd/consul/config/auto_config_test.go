@@ -28,7 +28,7 @@ func TestAutoConfigNeeds(t *testing.T) {
 		{"authorization", server + cert, "", ""},
 		{"authorization_by_a_client", server + cert + "server = false", "", errAuthorizeAsClient.Error()},
 		{"authorization_without_tls", server, "", errAuthorizePlain.Error()},
-		{"authorization_without_copies", server + cert + `primary_datacenter = "dc0" acl { enabled = true }`, "", errAuthorizeSecondary.Error()},
+		{"authorization_without_copies", server + cert + `primary_datacenter = "dc0" acl { enabled = true, default_policy = "deny" }`, "", errAuthorizeSecondary.Error()},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			a := args(t, "-data-dir", "d", "-hcl", tt.hcl)

@@ -422,7 +422,7 @@ func TestAccessControl(t *testing.T) {
 		``: {},
 		`acl { enabled = true default_policy = "deny" }`:     {true, ""},
 		`acl { enabled = false default_policy = "deny" }`:    {false, ""},
-		`acl { enabled = true }`:                             {true, "Set acl.default_policy to \"deny\""},
+		`acl { enabled = true default_policy = "allow" }`:    {true, "Set acl.default_policy to \"deny\""},
 		`acl { default_policy = "DENY" }`:                    {true, "acl.enabled is not set: ACLs are enabled"},
 		`acl_datacenter = "dc1" acl_default_policy = "deny"`: {true, "\"acl_datacenter\" is deprecated"},
 	} {
@@ -441,10 +441,10 @@ func TestAccessControl(t *testing.T) {
 
 func TestDeniesIntentions(t *testing.T) {
 	for hcl, want := range map[string]bool{
-		``:                                  false,
-		`acl { default_policy = "deny" }`:   true,
-		`acl { enabled = true }`:            false,
-		`default_intention_policy = "deny"`: true,
+		``:                                false,
+		`acl { default_policy = "deny" }`: true,
+		`acl { enabled = true default_policy = "allow" }`:                                   false,
+		`default_intention_policy = "deny"`:                                                 true,
 		`default_intention_policy = "allow" acl { enabled = true default_policy = "deny" }`: false,
 	} {
 		if got := load(t, "-dev", "-hcl", hcl).DeniesIntentions(); got != want {

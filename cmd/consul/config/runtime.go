@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"time"
 
+	policies "github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/cmd/consul/address"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/secret"
@@ -190,6 +191,7 @@ type Runtime struct {
 	chosen     address.Choice // zero if the address is configured
 
 	bootstrapIgnored bool
+	fromServers      policies.Inherited
 	risks            []statusrpc.Risk
 }
 
@@ -328,7 +330,7 @@ func (r *Runtime) origin(path string) origin { return r.settings[mustKey(path).P
 // isSet reports whether the user has set the key.
 func (r *Runtime) isSet(path string) bool { return r.origin(path) != origin{} }
 
-// DeniesIntentions reports whether services that no intention matches may not connect. Unless
+// DeniesIntentions reports whether this configuration denies connections that no intention matches. Unless
 // default_intention_policy is set, the default policy of access control decides, if that is on.
 func (r *Runtime) DeniesIntentions() bool {
 	if r.DefaultIntentionPolicy != "" {

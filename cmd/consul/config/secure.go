@@ -51,8 +51,8 @@ func (r *resolver) secureDefaults(all settings) {
 	layer := map[string]any{
 		"secure": true, "acl.enabled": true, "acl.default_policy": "deny", "ports.serf_wan": noPort, "retry_interval": 3 * time.Second,
 		"tls.internal_rpc.verify_incoming": true, "tls.internal_rpc.verify_outgoing": true, "tls.internal_rpc.verify_server_hostname": true,
-		"tls.grpc.use_auto_cert": true, "connect.envoy_overrides_require_mesh_write": true, "connect.shared_routing_requires_mesh_write": true,
-		"audit.enabled": true, "audit.sink": map[string]any{"file": map[string]any{
+		"tls.grpc.use_auto_cert": true,
+		"audit.enabled":          true, "audit.sink": map[string]any{"file": map[string]any{
 			"path":         filepath.Join(dataDir, "audit", "audit.json"),
 			"rotate_bytes": auditFileBytes, "rotate_max_files": auditRotatedFiles, "rotate_duration": "0s",
 		}},

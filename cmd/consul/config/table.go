@@ -285,11 +285,11 @@ var table = []Key{
 	{"telemetry.circonus_submission_url", Secret, "", 0, "Circonus"},
 
 	// ACLs.
-	{"acl.enabled", Bool, "false", Supported, "enable ACLs"},
-	{"acl.default_policy", Text, "allow", Supported, "decision when no rule matches: `allow` or `deny`"},
+	{"acl.enabled", Bool, "false", Supported, "enable ACLs; if unset, a client agent follows its servers"},
+	{"acl.default_policy", Text, "", Supported, "decision when no rule matches: `allow` or `deny`; required on a server with ACLs, and a client agent defaults to its servers' policy"},
 	{"acl.trial", Bool, "false", Supported, "log, but still allow, requests that a default deny policy would reject"},
 	{"acl.down_policy", Text, "extend-cache", Supported, "behaviour when the servers are unreachable: `allow`, `deny`, `extend-cache` or `async-cache`"},
-	{"acl.token_ttl", Duration, "30s", Supported | Lenient, "how long to cache a token"},
+	{"acl.token_ttl", Duration, "30s", Supported | Lenient, "how long to cache a token, and how often to recheck an idle one"},
 	{"acl.policy_ttl", Duration, "30s", Supported | Lenient, "how long to cache a policy"},
 	{"acl.role_ttl", Duration, "30s", Supported | Lenient, "how long to cache a role"},
 	{"acl.enable_token_persistence", Bool, "false", Supported, "save agent tokens set through the API to disk"},
@@ -386,12 +386,12 @@ var table = []Key{
 
 	// Service mesh.
 	{"connect.enabled", Bool, "true", Supported, "enable the service mesh"},
-	{"default_intention_policy", Text, "", Supported, "decision when no intention matches: `allow` or `deny`; defaults to `acl.default_policy`"},
+	{"default_intention_policy", Text, "", Supported, "decision when no intention matches: `allow` or `deny`; defaults to `acl.default_policy`, or on a client agent to its servers' policy"},
 	{"connect.ca_provider", Text, "consul", Supported | Lenient, "mesh CA provider for a new datacenter: `consul` (built in) or `vault`"},
 	{"connect.ca_config", Object, "", Supported, "configuration of the CA provider"},
 	{"connect.vault_secret_dirs", Texts, "", Supported, "absolute paths of directories that Vault auth methods may read credentials from, besides `/run/secrets` and `/var/run/secrets`"},
-	{"connect.shared_routing_requires_mesh_write", Bool, "false", Supported, "require `mesh:write` to register a mesh gateway, to claim an address in transparent proxies, or to add the Lambda extension, and keep a shared proxy from forwarding to a different service; set it on every agent"},
-	{"connect.envoy_overrides_require_mesh_write", Bool, "false", Supported, "require `mesh:write` to add Lua, Wasm or raw Envoy configuration to a service, as in Consul 2.0.4; set it on every agent"},
+	{"connect.shared_routing_requires_mesh_write", Bool, "", Supported, "require `mesh:write` to register a mesh gateway, to claim an address in transparent proxies, or to add the Lambda extension, and keep a shared proxy from forwarding to a different service; on by default if ACLs deny by default"},
+	{"connect.envoy_overrides_require_mesh_write", Bool, "", Supported, "require `mesh:write` to add Lua, Wasm or raw Envoy configuration to a service, as in Consul 2.0.4; on by default if ACLs deny by default"},
 	{"connect.enable_mesh_gateway_wan_federation", Bool, "false", Supported, "route server traffic between datacenters through mesh gateways"},
 	{"connect.enable_serverless_plugin", Bool, "false", 0, "serverless plugin of the mesh"},
 	{"connect.test_ca_leaf_root_change_spread", Duration, "", Ignored | Lenient, "internal to Consul"},

@@ -41,6 +41,7 @@ var topics = []topic{
 	get("mesh certificates", "", "/v1/connect/ca/roots", judgeAuthority).or("Connect must be enabled").stored(),
 	{subject: "config entries", right: `operator = "read" service_prefix "" { policy = "read" intentions = "read" }`, ask: askConfigEntries, isList: true, isStored: true},
 	{subject: "intentions", right: `service_prefix "" { policy = "read" intentions = "read" }`, ask: checkIntentions, isList: true},
+	{subject: "ACL defaults", right: readCatalog, ask: checkACLDefaults, optional: true},
 	get("peerings", `peering = "read"`, "/v1/peerings", judgePeerings).or("peering must be enabled"),
 	get("prepared queries", `query_prefix "" { policy = "read" }`, "/v1/query", judgeQueries).list().stored(),
 	{subject: "checks", right: readCatalog, ask: askChecks, isList: true, isStored: true},

@@ -39,7 +39,7 @@ func (l List) Added(approved List) (Override, bool) {
 
 // Denied adds the reason for requiring mesh:write to a permission error.
 func (o Override) Denied(err error) error {
-	return fmt.Errorf("%w: %q needs it, because connect.envoy_overrides_require_mesh_write is set", err, o.Name)
+	return fmt.Errorf("%w: %q needs it, because connect.envoy_overrides_require_mesh_write is on", err, o.Name)
 }
 
 // InProxy returns the overrides in a proxy's registration.

@@ -173,7 +173,7 @@ func TestACLErrors(t *testing.T) {
 		{"acl policy create -name=a -rules=@nofile", "Error loading rules: Failed to read file: open nofile: no such file or directory\n"},
 		{"acl policy create -name=a -rules=acl.go", "Error loading rules: acl.go is a file: use @acl.go to read it\n"},
 		{"acl policy create -name=a", "Failed to create new policy: " + unexpected + "401 (ACL support disabled)\n" +
-			"Set acl.enabled = true in the configuration of all servers and of this agent, and restart them.\n"},
+			"Set acl.enabled = true and acl.default_policy on all servers, remove acl.enabled = false from this agent, and restart them.\n"},
 		{"acl role read -name=crwe", "Role not found with name \"crwe\"; did you mean \"crew\"?\n"},
 		{"acl role create -name=none", "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, -node-identity, -templated-policy-file or -templated-policy at least once\n"},
 		{"acl token create", "Cannot create a token without specifying -policy-name, -policy-id, -role-name, -role-id, -service-identity, -node-identity, -templated-policy, or -templated-policy-file at least once\n"},

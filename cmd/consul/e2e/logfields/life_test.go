@@ -27,7 +27,7 @@ var (
 )
 
 // outsideActors matches the lines that the process writes around its actor tree.
-var outsideActors = regexp.MustCompile(`^(caught signal|actor system|dead letter|any service can register|Ctrl-C)`)
+var outsideActors = regexp.MustCompile(`^(caught signal|actor system|dead letter|Ctrl-C)`)
 
 func TestLifeOfCluster(t *testing.T) {
 	agents, actors := runCluster(t)
