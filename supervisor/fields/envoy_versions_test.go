@@ -159,7 +159,11 @@ func TestEnvoyVersionsOfBootstrap(t *testing.T) {
 			Prometheus: bootstrap.Prometheus{CertFile: "c", KeyFile: "k", CAPath: "p"},
 			Settings:   bootstrap.Settings{Prometheus: "127.0.0.1:2", Statsd: "udp://127.0.0.1:3", Dogstatsd: "unix:///a", CollectorDir: "/b"},
 		}
-		if minor != int(envoyversion.TrafficReports) { // this is the oldest one that works without -envoy-version
+		switch envoyversion.Minor(minor) { // the oldest versions that work without -envoy-version
+		case envoyversion.TrafficReports:
+			b.Token = ""
+		case envoyversion.HiddenToken:
+		default:
 			b.Version = envoyversion.Parse(fmt.Sprint("v1.", minor))
 		}
 		text, err := b.JSON()

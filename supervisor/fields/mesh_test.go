@@ -127,7 +127,7 @@ func newMeshWorld(t *testing.T, examples []*example, read map[string]bool) *mesh
 func (w *meshWorld) watchProxies() {
 	for id, s := range w.local.Load().Services {
 		if s.Kind != "" && w.proxies[id] == nil {
-			p := &watchedProxy{builder: envoy.Builder{EnvoyVersion: "1.40.0"}}
+			p := &watchedProxy{builder: envoy.Builder{EnvoyVersion: "1.40.0", SystemRoots: func() string { return "roots" }}}
 			w.proxies[id] = p
 			w.mesh.Tell(&messages.WatchProxy{Until: w.t.Context(), ID: id, Deliver: func(u messages.ProxyUpdate) { p.latest.Store(withoutRenewals(u.Snapshot)) }})
 		}

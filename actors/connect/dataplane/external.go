@@ -1,6 +1,7 @@
 package dataplane
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
@@ -26,7 +27,7 @@ func (p *sidecar) dialExternal(ctx context.Context, to *traffic.Target, address 
 	if to.External.Link.CAFile == "" {
 		return conn, nil
 	}
-	secure, err := p.externalClient(to, conn)
+	secure, err := p.externalClient(to, address, conn)
 	if err == nil {
 		err = p.bursts.handshake(ctx, address, begun, to.ConnectTimeout, secure.HandshakeContext)
 	}
@@ -37,16 +38,20 @@ func (p *sidecar) dialExternal(ctx context.Context, to *traffic.Target, address 
 	return secure, nil
 }
 
-// externalClient returns the TLS client for a connection to an instance outside the mesh.
-func (p *sidecar) externalClient(to *traffic.Target, conn net.Conn) (*tls.Conn, error) {
+// externalClient returns the TLS client for a connection to an instance outside the mesh. The instance's certificate must be valid for
+// the config entry's SNI, or else for the host in its address.
+func (p *sidecar) externalClient(to *traffic.Target, address string, conn net.Conn) (*tls.Conn, error) {
 	link := to.External.Link
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
 	files, _ := p.files.LoadOrStore([3]string{link.CAFile, link.CertFile, link.KeyFile}, &externalTLSFiles{caBundle{file: link.CAFile}, keyPair{cert: link.CertFile, key: link.KeyFile}})
 	of := files.(*externalTLSFiles)
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: link.SNI, NextProtos: []string{"http/1.1"}}
+	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: cmp.Or(link.SNI, host), NextProtos: []string{"http/1.1"}}
 	if to.External.HTTP2 {
 		config.NextProtos = []string{"h2"}
 	}
-	var err error
 	if config.RootCAs, err = of.ca.get(); err != nil {
 		return nil, err
 	}
@@ -56,10 +61,6 @@ func (p *sidecar) externalClient(to *traffic.Target, conn net.Conn) (*tls.Conn, 
 			return nil, err
 		}
 		config.Certificates = []tls.Certificate{*pair}
-	}
-	if link.SNI == "" { // as in Envoy, verify the CA but accept any name
-		config.InsecureSkipVerify = true //nolint:gosec // VerifyConnection checks the authority
-		config.VerifyConnection = func(state tls.ConnectionState) error { return verifyChain(state, config.RootCAs) }
 	}
 	return tls.Client(conn, config), nil
 }

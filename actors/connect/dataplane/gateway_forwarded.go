@@ -7,7 +7,7 @@ import (
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
-// setForwarded sets X-Forwarded-For and X-Forwarded-Proto if the gateway is configured to. Only a trusted proxy's values are kept.
+// setForwarded appends the client's address to X-Forwarded-For. It first replaces the forwarded headers of a client that is not trusted.
 func (x *exchange) setForwarded() {
 	if x.plan.Forwarding == nil {
 		return
@@ -22,5 +22,9 @@ func (x *exchange) setForwarded() {
 			h.Set("X-Forwarded-Proto", "https")
 		}
 	}
-	h.Set("X-Forwarded-For", strings.Join(append(h["X-Forwarded-For"], client.String()), ","))
+	addresses := client.String()
+	if claimed := strings.Join(h["X-Forwarded-For"], ","); claimed != "" {
+		addresses = claimed + "," + addresses
+	}
+	h["X-Forwarded-For"] = []string{addresses}
 }

@@ -178,13 +178,22 @@ func jwksCA(c *api.JWKSCluster) (string, error) {
 	if c == nil || c.TLSCertificates == nil || c.TLSCertificates.TrustedCA == nil {
 		return "", nil
 	}
-	switch ca := c.TLSCertificates.TrustedCA; {
+	ca := c.TLSCertificates.TrustedCA
+	certificates := ca.InlineString + string(ca.InlineBytes)
+	switch {
 	case ca.Filename != "":
 		text, err := textfile.ReadCredential(ca.Filename)
-		return string(text), err
+		if err != nil {
+			return "", err
+		}
+		certificates = string(text)
 	case ca.EnvironmentVariable != "":
-		return os.Getenv(ca.EnvironmentVariable), nil
-	default:
-		return ca.InlineString + string(ca.InlineBytes), nil
+		certificates = os.Getenv(ca.EnvironmentVariable)
 	}
+	if certificates == "" {
+		return "", errEmptyTrustedCA
+	}
+	return certificates, nil
 }
+
+var errEmptyTrustedCA = errors.New("the jwt-provider's TrustedCA is empty: put the key server's CA certificate in that file or environment variable")

@@ -204,7 +204,7 @@ func (p *envoyStream) begin(r *discovery.DeltaDiscoveryRequest) error {
 	}
 	p.node = meta["node_name"].GetStringValue()
 	p.log = p.services.log.With(zap.String("proxy", p.id))
-	p.builder.EnvoyVersion = version
+	p.builder.EnvoyVersion, p.builder.SystemRoots = version, systemRoots
 	p.builder.ReportsCluster = meta[envoyreport.ClusterKey].GetStringValue()
 	p.status.Publish(&messages.ProxyStream{EnvoyVersion: version, Connected: time.Now()})
 	p.claimSlot()

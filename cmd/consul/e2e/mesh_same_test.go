@@ -73,7 +73,7 @@ func playAll(t *testing.T, script string, runAs *syscall.SysProcAttr) {
 //
 //	agent HCL                  a setting of the agent; only in the first line
 //	put PATH JSON              a request to the agent; post and delete likewise
-//	serve NAME [KIND]          starts a service at $NAME; see echo. KIND is grpc, authz, grpc-authz, collector, socket, or for all addresses outside or tls
+//	serve NAME [KIND]          starts a service at $NAME; see echo. KIND is grpc, authz, grpc-authz, collector, socket, or for all addresses outside, tls or keys (a JWKS over TLS)
 //	sidecar ID JSON [TAG]      registers a proxy; the JSON is its Proxy, without spaces
 //	run callers|callees ARGS   starts a proxy of one of the two data planes; the last argument of a callee is its ID
 //	virtual NAME               has $virtual_NAME be the virtual address of a service
@@ -222,7 +222,12 @@ func (s *stage) serveKind(name, kind string) string {
 	ln, err := net.Listen(network, address)
 	s.must(err)
 	server := &httptest.Server{Listener: ln, Config: &http.Server{Handler: s.echo(name)}}
-	if s.t.Cleanup(server.Close); kind == "tls" {
+	if kind == "keys" {
+		keys, err := base64.StdEncoding.DecodeString(s.values["keys"])
+		s.must(err)
+		server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, string(keys)) })
+	}
+	if s.t.Cleanup(server.Close); kind == "tls" || kind == "keys" {
 		server.StartTLS()
 		s.values["ca_of_"+name] = base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
 	} else {

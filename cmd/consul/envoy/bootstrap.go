@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/mesh/envoyreport"
@@ -61,9 +62,6 @@ type object = map[string]any
 // agentCluster is the name of the agent's cluster.
 const agentCluster = "local_agent"
 
-// tokenHeader carries the ACL token in calls to the agent.
-const tokenHeader = "x-consul-token"
-
 // JSON returns the configuration.
 func (b *Bootstrap) JSON() ([]byte, error) {
 	p, err := b.parts()
@@ -73,13 +71,17 @@ func (b *Bootstrap) JSON() ([]byte, error) {
 	if b.Settings.Template != "" {
 		return b.render(p)
 	}
+	protocol := http2
+	if b.hidesToken() {
+		protocol, p.secrets = http2With(injectToken), append(p.secrets, b.tokenSecret())
+	}
 	config := object{
 		"admin": object{"access_log": b.adminLog(), "address": b.Admin.json()},
 		"node":  b.node(),
 		"layered_runtime": object{"layers": []any{object{
 			"name": "base", "static_layer": object{"re2.max_program_size.error_level": 1 << 20},
 		}}},
-		"static_resources":  object{"clusters": append([]any{b.Agent.cluster(agentCluster, http2)}, p.clusters...), "listeners": p.listeners, "secrets": p.secrets},
+		"static_resources":  object{"clusters": append([]any{b.Agent.cluster(agentCluster, protocol)}, p.clusters...), "listeners": p.listeners, "secrets": p.secrets},
 		"stats_config":      p.statsConfig,
 		"dynamic_resources": b.dynamic(),
 	}
@@ -134,16 +136,14 @@ const NoLog = "/dev/null"
 // dynamic makes Envoy get its listeners and clusters from the agent over delta ADS.
 func (b *Bootstrap) dynamic() object {
 	fromAgent := object{"ads": object{}, "initial_fetch_timeout": "0s", "resource_api_version": "V3"}
+	agent := object{"envoy_grpc": object{"cluster_name": agentCluster}}
+	if !b.hidesToken() {
+		agent["initial_metadata"] = []any{object{"key": tokenHeader, "value": b.Token}}
+	}
 	return object{
 		"lds_config": fromAgent,
 		"cds_config": fromAgent,
-		"ads_config": object{
-			"api_type": "DELTA_GRPC", "transport_api_version": "V3",
-			"grpc_services": []any{object{
-				"envoy_grpc":       object{"cluster_name": agentCluster},
-				"initial_metadata": []any{object{"key": tokenHeader, "value": b.Token}},
-			}},
-		},
+		"ads_config": object{"api_type": "DELTA_GRPC", "transport_api_version": "V3", "grpc_services": []any{agent}},
 	}
 }
 
@@ -193,7 +193,9 @@ func http2With(filters ...object) object {
 		"explicit_http_config": object{"http2_protocol_options": object{}},
 	}
 	if len(filters) > 0 {
-		options["http_filters"] = filters
+		options["http_filters"] = append(slices.Clip(filters), object{
+			"name": "envoy.filters.http.upstream_codec", "typed_config": object{"@type": typeURL + "extensions.filters.http.upstream_codec.v3.UpstreamCodec"},
+		})
 	}
 	return object{"envoy.extensions.upstreams.http.v3.HttpProtocolOptions": options}
 }

@@ -41,17 +41,19 @@ func (b *Bootstrap) addTrafficReports(p *parts) {
 		"grpc_service":              object{"envoy_grpc": object{"cluster_name": reportsCluster}},
 		"report_counters_as_deltas": true, "histogram_emit_mode": "SUMMARY",
 	}})
-	p.clusters = append(p.clusters, b.Agent.cluster(reportsCluster, http2With(b.identify(), object{
-		"name": "envoy.filters.http.upstream_codec", "typed_config": object{"@type": typeURL + "extensions.filters.http.upstream_codec.v3.UpstreamCodec"},
-	})))
+	protocol := http2With(b.identify(b.Token))
+	if b.hidesToken() {
+		protocol = http2With(b.identify(""), injectToken)
+	}
+	p.clusters = append(p.clusters, b.Agent.cluster(reportsCluster, protocol))
 }
 
-// identify returns an upstream filter that adds the proxy's token and name to each call. The access logs that the agent configures
-// over xDS use the same cluster, so no listener contains the token.
-func (b *Bootstrap) identify() object {
+// identify returns an upstream filter that adds the proxy's name, and a token if there is one, to each call. The access logs that the
+// agent configures over xDS use the same cluster, so no listener contains the token.
+func (b *Bootstrap) identify(token string) object {
 	var mutations []any
 	for _, header := range [][2]string{
-		{tokenHeader, b.Token}, {envoyreport.IDHeader, url.QueryEscape(b.ID)}, {envoyreport.NodeHeader, url.QueryEscape(b.Node)},
+		{tokenHeader, token}, {envoyreport.IDHeader, url.QueryEscape(b.ID)}, {envoyreport.NodeHeader, url.QueryEscape(b.Node)},
 	} {
 		if header[1] != "" {
 			literal := strings.ReplaceAll(header[1], "%", "%%") // a single % starts a variable

@@ -21,7 +21,7 @@ func TestTrafficReports(t *testing.T) {
 		"template":       {Settings{Template: `{"stats_sinks": [{{.StatsSinksJSON}}], "clusters": [{{.StaticClustersJSON}}]}`}, false, ""},
 	} {
 		b := sidecar()
-		b.ID, b.Settings = "web/1", tt.settings
+		b.ID, b.Version, b.Settings = "web/1", "1.40.0", tt.settings
 		without, _ := b.JSON()
 		b.Agent.AcceptsReports = true
 		with, err := b.JSON()

@@ -67,6 +67,7 @@ func reportEnforced(c *cluster, byKind map[string][]json.RawMessage) map[string]
 	reportInvalidRoutes(c, byKind, affected)
 	reportGatewayChains(c, byKind, affected)
 	reportFailover(c, byKind, affected)
+	reportProxyChecks(c, byKind, affected)
 	return affected
 }
 

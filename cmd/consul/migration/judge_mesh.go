@@ -39,7 +39,8 @@ func judgeMesh(c *cluster, answer api.Usage) {
 	}
 	c.certificates = true
 	c.add(Differs, "service mesh: "+strings.Join(proxies, ", "), "actor-consul configures them as before, if they run Envoy "+oldestEnvoy()+" or later",
-		"upgrade older Envoys when you migrate their agent; in Kubernetes, update the consul-dataplane image")
+		"upgrade older Envoys when you migrate their agent; in Kubernetes, update the consul-dataplane image. "+
+			"With ACLs, an older Envoy may not start from `consul connect envoy -bootstrap` without -envoy-version, so update any image that Nomad pins")
 }
 
 // oldestEnvoy returns the oldest version of Envoy that this program configures, such as 1.36.

@@ -146,6 +146,7 @@ func TestCheck(t *testing.T) {
 			{`"Name": "a", "Services": [{"Name": "b", "CAFile": "ca"}, {"Name": "*"}]`, ""},
 			{`"Name": "a", "Services": [{}]`, "Service name cannot be blank."},
 			{`"Name": "a", "Services": [{"Name": "b"}, {"Name": "b"}]`, `Service "b" was specified more than once within a namespace`},
+			{`"Name": "a", "Services": [{"Name": "b", "SNI": "b"}]`, `Service "b" has SNI without CAFile: add CAFile to connect over TLS, or remove SNI to connect without it`},
 			{`"Name": "a", "Services": [{"Name": "b", "KeyFile": "key"}]`, `Service "b" must have a CertFile, CAFile, and KeyFile specified for TLS origination`},
 		},
 		api.APIGateway: {

@@ -17,6 +17,8 @@ func checkTerminatingGateway(e *api.TerminatingGatewayConfigEntry) error {
 			return fmt.Errorf("Service %q was specified more than once within a namespace", s.Name)
 		case (s.CertFile != "" || s.KeyFile != "") && (s.CAFile == "" || s.CertFile == "" || s.KeyFile == ""):
 			return fmt.Errorf("Service %q must have a CertFile, CAFile, and KeyFile specified for TLS origination", s.Name)
+		case s.SNI != "" && s.CAFile == "":
+			return fmt.Errorf("Service %q has SNI without CAFile: add CAFile to connect over TLS, or remove SNI to connect without it", s.Name)
 		}
 		seen[s.Name] = true
 	}

@@ -41,6 +41,7 @@ const (
 	IgnoredUpgrades     Minor = 34
 	DNSCluster          Minor = 36 // the oldest tested version; the type is from 1.33, and its predecessors are equivalent
 	CAReload            Minor = 36 // the oldest version that is known to keep verifying the agent if the new file is empty
+	HiddenToken         Minor = 36 // the oldest tested version; credential_injector is an upstream filter from 1.34
 	SharedMemoryFiles   Minor = 39 // it reads files in /dev/shm
 )
 

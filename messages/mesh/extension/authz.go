@@ -25,6 +25,7 @@ type Insert struct{ Location, FilterName string }
 type AuthzConfig struct {
 	BootstrapMetadataLabelsKey string
 	ClearRouteCache            bool
+	FailureModeAllow           bool // traffic is allowed while the service fails
 	GrpcService                *AuthzGRPC
 	HttpService                *AuthzHTTP
 	IncludePeerCertificate     bool

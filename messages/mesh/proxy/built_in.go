@@ -101,7 +101,7 @@ func (b *BuiltIn) addExtension(snap *Snapshot, e *Extension) {
 	}
 	cause, mandatory := cmp.Or(e.Err, errNeedsEnvoy), e.Mandatory()
 	if args, ok := e.Args.(*extension.ExtAuthz); ok {
-		authz, err := snap.authzOf(args, e.Required)
+		authz, err := snap.authzOf(args)
 		if err == nil {
 			b.addAuthz(snap, e, authz)
 			return
@@ -174,8 +174,8 @@ func (snap *Snapshot) upstreamFor(target *extension.Target) (string, error) {
 	return snap.Upstreams[at].ID, nil
 }
 
-func (snap *Snapshot) authzOf(args *extension.ExtAuthz, required bool) (*Authz, error) {
-	a := &Authz{AuthzConfig: &args.Config, FailOpen: !required, Patterns: map[string]*regexp.Regexp{}}
+func (snap *Snapshot) authzOf(args *extension.ExtAuthz) (*Authz, error) {
+	a := &Authz{AuthzConfig: &args.Config, FailOpen: args.Config.FailureModeAllow, Patterns: map[string]*regexp.Regexp{}}
 	var err error
 	if a.Upstream, err = snap.upstreamFor(a.Target()); err != nil {
 		return nil, err

@@ -55,3 +55,38 @@ func TestBuiltInRefusesCustomListeners(t *testing.T) {
 		t.Errorf("%+v", b)
 	}
 }
+
+func TestAuthzFailsClosed(t *testing.T) {
+	type args = map[string]any
+	at := func(service string) args { return args{"Target": args{"Service": args{"Name": service}}} }
+	local := args{"Target": args{"URI": "127.0.0.1:1"}}
+	for name, c := range map[string]struct {
+		config   args
+		required bool
+		want     string
+	}{
+		"default":                     {args{"GrpcService": local}, false, "denies on failure"},
+		"advisory":                    {args{"GrpcService": local, "FailureModeAllow": true}, false, "allows on failure"},
+		"required and advisory":       {args{"GrpcService": local, "FailureModeAllow": true}, true, "allows on failure"},
+		"not an upstream":             {args{"GrpcService": at("authz")}, false, "refuses"},
+		"advisory, not an upstream":   {args{"GrpcService": at("authz"), "FailureModeAllow": true}, false, "skips"},
+		"the authorizer's sidecar":    {args{"GrpcService": at("web")}, false, "skips"},
+		"HTTP check on a TCP service": {args{"HttpService": at("authz")}, false, "skips"},
+	} {
+		snap := &Snapshot{Node: &wire.Node{}, Service: &wire.NodeService{Kind: wire.ServiceKindConnectProxy}}
+		snap.Service.Proxy.DestinationServiceName = "web"
+		snap.Service.Proxy.EnvoyExtensions = []wire.EnvoyExtension{{Name: api.BuiltinExtAuthzExtension, Required: c.required, Arguments: args{"Config": c.config}}}
+		got := "denies on failure"
+		switch in := snap.BuiltIn().Inbound; {
+		case in.Connections != nil:
+			got = "refuses"
+		case len(in.Authz) == 0:
+			got = "skips"
+		case in.Authz[0].FailOpen:
+			got = "allows on failure"
+		}
+		if got != c.want {
+			t.Errorf("%s: the proxy %s, want: %s", name, got, c.want)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -17,12 +18,14 @@ type Extension struct {
 	extension.Scope
 	Args any   // see extension.Read
 	Err  error // why the arguments are unusable
+
+	failsClosed bool // see Snapshot.failsClosed
 }
 
 // Mandatory reports whether traffic in the extension's scope must be refused if the extension cannot be applied. Access logging is
 // exempt because it never denies a request.
 func (e *Extension) Mandatory() bool {
-	return e.Required && e.Name != api.BuiltinOTELAccessLoggingExtension
+	return e.failsClosed || e.Required && e.Name != api.BuiltinOTELAccessLoggingExtension
 }
 
 // Failure wraps the reason why the extension cannot be applied.
@@ -35,11 +38,27 @@ func (snap *Snapshot) Extensions(envoyVersion string) (all []*Extension) {
 	for i := range snap.Service.Proxy.EnvoyExtensions {
 		if given := &snap.Service.Proxy.EnvoyExtensions[i]; given.Name != api.BuiltinAWSLambdaExtension { // it applies to the service's callers
 			if e := snap.ReadExtension(given, envoyVersion); e != nil && e.ProxyType == string(snap.Service.Kind) {
+				e.failsClosed = snap.failsClosed(e)
 				all = append(all, e)
 			}
 		}
 	}
 	return append(all, snap.misplacedExtensions(envoyVersion)...)
+}
+
+// failsClosed reports whether an extension is an authorization check that must deny if it cannot be made, even if it is not required.
+// An extension in proxy-defaults also reaches sidecars that it cannot be meant for, so those are exempt: the authorization service's
+// own sidecar, and a TCP service's sidecar if the check is for HTTP.
+func (snap *Snapshot) failsClosed(e *Extension) bool {
+	authz, ok := e.Args.(*extension.ExtAuthz)
+	if !ok || authz.Config.FailureModeAllow {
+		return false
+	}
+	if target := authz.Config.Target().Service.Name; target != "" && target == snap.Service.Proxy.DestinationServiceName {
+		return false
+	}
+	own, _ := SidecarOf(snap.Service.Proxy.Config)
+	return e.Outbound || authz.Config.GrpcService != nil || IsHTTP(own.Protocol)
 }
 
 // misplacedExtensions returns the extensions that were written for this gateway, but whose ProxyType excludes it. Each has an error.
@@ -76,13 +95,21 @@ func (snap *Snapshot) SkippedExtensions() (refusals, skipped []error) {
 
 // RefusesLinked returns the reason why a terminating gateway must close a linked service's connections, or nil.
 func (snap *Snapshot) RefusesLinked(in *Inbound) error {
+	var cause error
 	guards := slices.DeleteFunc(snap.skippedFor(in), func(name string) bool { return name == api.BuiltinPropertyOverrideExtension })
-	if len(guards) == 0 {
+	switch b := in.Behind; {
+	case b != nil && b.Link != nil && b.Link.SNI != "" && b.Link.CAFile == "": // only in a stored entry
+		cause = errSNIWithoutCA
+	case len(guards) > 0:
+		cause = fmt.Errorf("a terminating gateway cannot apply the required extension %s: give the service a sidecar, "+
+			"or set Required = false to forward its traffic unchecked", guards[0])
+	default:
 		return nil
 	}
-	return Refusal(fmt.Sprintf("the filter chain of the service %q", in.Service), fmt.Errorf("a terminating gateway cannot apply the required "+
-		"extension %s: give the service a sidecar, or set Required = false to forward its traffic unchecked", guards[0]))
+	return Refusal(fmt.Sprintf("the filter chain of the service %q", in.Service), cause)
 }
+
+var errSNIWithoutCA = errors.New("the terminating-gateway entry sets SNI without CAFile: add CAFile to connect over TLS, or remove SNI to connect without it")
 
 // skippedFor returns the names of a linked service's required inbound extensions that the gateway does not run.
 func (snap *Snapshot) skippedFor(in *Inbound) (names []string) {

@@ -12,6 +12,8 @@ type Forwarding struct {
 	// Trusted lists the networks of the load balancers in front of the gateway. Their headers are kept, and their address is appended
 	// to X-Forwarded-For.
 	Trusted []netip.Prefix
+	// AppendOnly treats every client like a load balancer, so only the last address in X-Forwarded-For is reliable. It is the default.
+	AppendOnly bool
 }
 
 // ForwardedHeaders lists the headers in which a proxy describes the original request. They are removed from an untrusted client's requests.
@@ -19,12 +21,12 @@ var ForwardedHeaders = []string{
 	"X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Port", "X-Real-Ip", "Forwarded", "X-Envoy-External-Address",
 }
 
-// Forwarding returns nil if the gateway keeps every client's headers. An invalid setting never adds trust: the result is still usable.
+// Forwarding returns nil if the gateway leaves the headers unchanged. An invalid setting never adds trust: the result is still usable.
 func (g *Gateway) Forwarding() (f *Forwarding, err error) {
 	switch g.ForwardedHeaders {
 	case "":
 		if g.TrustedProxies == nil { // an empty list trusts no client
-			return nil, nil
+			return &Forwarding{AppendOnly: true}, nil
 		}
 	case "keep":
 		if len(g.TrustedProxies) == 0 {
@@ -60,7 +62,7 @@ func parseNetwork(text string) (netip.Prefix, error) {
 	return network.Masked(), nil
 }
 
-// Trusts reports whether a client is one of the load balancers.
+// Trusts reports whether a client's headers are kept.
 func (f *Forwarding) Trusts(client netip.Addr) bool {
-	return slices.ContainsFunc(f.Trusted, func(network netip.Prefix) bool { return network.Contains(client) })
+	return f.AppendOnly || slices.ContainsFunc(f.Trusted, func(network netip.Prefix) bool { return network.Contains(client) })
 }

@@ -13,12 +13,12 @@ func TestForwarding(t *testing.T) {
 		want    string
 		invalid bool
 	}{
-		{"", nil, "<nil>", false},
+		{"", nil, "&{[] true}", false},
 		{"keep", []string{}, "<nil>", false},
-		{"replace", nil, "&{[]}", false},
-		{"replce", nil, "&{[]}", true},
-		{"", []string{"10.0.0.9/24", "10.0.0.0/24", "::ffff:10.1.0.1", "fd00::/8"}, "&{[10.0.0.0/24 10.1.0.1/32 fd00::/8]}", false},
-		{"keep", []string{"0.0.0.0/0", "lb.example.com"}, "&{[]}", true},
+		{"replace", nil, "&{[] false}", false},
+		{"replce", nil, "&{[] false}", true},
+		{"", []string{"10.0.0.9/24", "10.0.0.0/24", "::ffff:10.1.0.1", "fd00::/8"}, "&{[10.0.0.0/24 10.1.0.1/32 fd00::/8] false}", false},
+		{"keep", []string{"0.0.0.0/0", "lb.example.com"}, "&{[] false}", true},
 	} {
 		f, err := (&Gateway{ForwardedHeaders: c.mode, TrustedProxies: c.proxies}).Forwarding()
 		if got := fmt.Sprint(f); got != c.want || (err != nil) != c.invalid {
@@ -29,7 +29,7 @@ func TestForwarding(t *testing.T) {
 
 func TestEmptyTrustedProxiesTrustsNoClient(t *testing.T) {
 	g, _ := GatewayOf(map[string]any{"trusted_proxies": []any{}})
-	if f, err := g.Forwarding(); f == nil || len(f.Trusted) > 0 || err != nil {
+	if f, err := g.Forwarding(); f == nil || f.AppendOnly || len(f.Trusted) > 0 || err != nil {
 		t.Errorf("got %v, %v", f, err)
 	}
 }

@@ -27,7 +27,7 @@ type Plan struct {
 	last      *Plan              // set only during New
 
 	RateLimiter *RateLimiter      // nil unless the local service has rate limits
-	Forwarding  *proxy.Forwarding // nil unless a gateway sets the forwarded headers
+	Forwarding  *proxy.Forwarding // nil in a sidecar, or if a gateway leaves the forwarded headers unchanged
 }
 
 // Exposed is a path that clients outside the mesh may reach, without TLS or intentions.

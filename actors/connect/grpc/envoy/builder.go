@@ -26,6 +26,8 @@ import (
 type Builder struct {
 	EnvoyVersion   string // "": unknown; see downgrades
 	ReportsCluster string // the bootstrap's cluster for traffic reports; "": the proxy sends none
+	// SystemRoots returns the agent's system CAs in PEM, which Envoy cannot find by itself. nil: there are none.
+	SystemRoots func() string
 
 	cache    map[any]any // the values that the last build used, by their inputs
 	outbound *largeSection
@@ -53,6 +55,7 @@ type draft struct {
 	ofService
 	logs           accessLogs
 	reportsCluster string
+	systemRoots    func() string
 }
 
 // ofService holds the results of the local service's configuration that other resources depend on.
@@ -102,7 +105,7 @@ func (b *Builder) Build(snap *proxy.Snapshot) (*Resources, error) {
 // buildDraft builds the configuration, regardless of what Envoy has rejected.
 func (b *Builder) buildDraft(snap *proxy.Snapshot, f fallback) *draft {
 	c := &draft{Snapshot: snap, fallback: f, resources: newResources(), previous: b.cache, needed: map[any]any{}, reportsCluster: b.ReportsCluster}
-	c.version = envoyversion.Version(b.EnvoyVersion)
+	c.version, c.systemRoots = envoyversion.Version(b.EnvoyVersion), b.SystemRoots
 	c.log()
 	if snap.Service.Kind == wire.ServiceKindConnectProxy {
 		c.sidecar(b)

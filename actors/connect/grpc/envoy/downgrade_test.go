@@ -92,6 +92,9 @@ func TestOldEnvoyRefusesOnlyWhatItCannotEnforce(t *testing.T) {
 	}
 	expect(t, built, Route, map[string][]string{"80": {`"/staff"},"directResponse":{"status":503`, `"cluster":"b.default.dc1.internal.td"`}})
 
+	built, _ = (&Builder{EnvoyVersion: "1.24.0"}).Build(snap)
+	expect(t, built, Listener, map[string][]string{"http:10.0.0.5:80": {`"useRemoteAddress":true,"xffNumTrustedHops":1`}})
+
 	snap.Service.Proxy.Config = map[string]any{"forwarded_headers": "replace"}
 	built, err = (&Builder{EnvoyVersion: "1.24.0"}).Build(snap)
 	if err == nil || !strings.Contains(err.Error(), "Envoy 1.24.0 does not support forwarded_headers") {

@@ -17,7 +17,7 @@ import (
 
 // Extensions are applied to the finished configuration. Resources shared with other proxies are replaced, never modified.
 
-// extend applies the proxy's own extensions. One that fails changes nothing, unless it is required: the listeners that it applies to
+// extend applies the proxy's own extensions. One that fails changes nothing, unless it is mandatory: the listeners that it applies to
 // then refuse traffic. The rest of the configuration is still delivered, so that changed intentions take effect.
 func (c *draft) extend(b *Builder, protocol string) {
 	all := c.Extensions(b.EnvoyVersion)
@@ -50,7 +50,7 @@ func (c *draft) apply(e *proxy.Extension, change func(x *extended) error) error 
 		x.of[Listener] = c.resources.Of[Listener]
 	}
 	for _, name := range slices.Sorted(maps.Keys(x.of[Listener])) {
-		if e.Required && x.of[Listener][name] != c.resources.Of[Listener][name] {
+		if (e.Required || e.Mandatory()) && x.of[Listener][name] != c.resources.Of[Listener][name] {
 			c.protective = append(c.protective, resourceID{Listener, name})
 		}
 	}

@@ -72,7 +72,7 @@ func (x *extended) authorize(e *extension.ExtAuthz, http bool) error {
 	if err != nil {
 		return err
 	}
-	content := fields{"stat_prefix": c.StatPrefix, "transport_api_version": "V3", "failure_mode_allow": !required, "include_peer_certificate": c.IncludePeerCertificate}
+	content := fields{"stat_prefix": c.StatPrefix, "transport_api_version": "V3", "failure_mode_allow": c.FailureModeAllow, "include_peer_certificate": c.IncludePeerCertificate}
 	if c.StatPrefix == "" {
 		content["stat_prefix"] = "response"
 	}

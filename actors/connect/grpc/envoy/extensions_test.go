@@ -59,7 +59,7 @@ func TestExtensions(t *testing.T) {
 		"ext-authz for connections, with a service on the machine": {
 			extension: wire.EnvoyExtension{Name: api.BuiltinExtAuthzExtension, Arguments: args{"Config": args{"GrpcService": args{"Target": args{"URI": "127.0.0.1:9000", "Timeout": "2s"}}}}}, tcp: true,
 			kind: Listener, resource: public,
-			want: `"statPrefix":"response","grpcService":{"envoyGrpc":{"clusterName":"local_ext_authz"},"timeout":"2s"},"failureModeAllow":true,"transportApiVersion":"V3"}},{"name":"envoy.filters.network.tcp_proxy"`,
+			want: `"statPrefix":"response","grpcService":{"envoyGrpc":{"clusterName":"local_ext_authz"},"timeout":"2s"},"transportApiVersion":"V3"}},{"name":"envoy.filters.network.tcp_proxy"`,
 		},
 		"the cluster of that service": {
 			extension: wire.EnvoyExtension{Name: api.BuiltinExtAuthzExtension, Arguments: args{"Config": args{"GrpcService": args{"Target": args{"URI": "127.0.0.1:9000", "Timeout": "2s"}}}}},
@@ -115,7 +115,8 @@ func TestExtensionThatFails(t *testing.T) {
 	}
 	// The first patch can be applied, and the filter of the second one cannot.
 	extension := wire.EnvoyExtension{Name: api.BuiltinExtAuthzExtension, Arguments: map[string]any{
-		"InsertOptions": map[string]any{"Location": "BeforeFirstMatch", "FilterName": "none"}, "Config": map[string]any{"GrpcService": map[string]any{"Target": map[string]any{"URI": "127.0.0.1:9000"}}},
+		"InsertOptions": map[string]any{"Location": "BeforeFirstMatch", "FilterName": "none"},
+		"Config":        map[string]any{"FailureModeAllow": true, "GrpcService": map[string]any{"Target": map[string]any{"URI": "127.0.0.1:9000"}}},
 	}}
 	for _, required := range []bool{false, true} {
 		extension.Required = required

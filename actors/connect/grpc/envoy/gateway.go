@@ -17,7 +17,7 @@ import (
 type gateway struct {
 	*draft
 	proxy.Gateway                   // its settings
-	forwarding    *proxy.Forwarding // nil: clients' forwarded headers are kept
+	forwarding    *proxy.Forwarding // nil: the forwarded headers are unchanged
 	serverNames   proxy.TakenNames  // see claimName
 }
 

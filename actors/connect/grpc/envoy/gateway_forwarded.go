@@ -17,33 +17,39 @@ func withForwarding(chains []*listenerv3.FilterChain, f *proxy.Forwarding, versi
 	if f == nil {
 		return chains, nil
 	}
-	if err := version.Require(envoyversion.EarlyHeaderMutation, "forwarded_headers and trusted_proxies"); err != nil {
-		return nil, err // it would keep the headers that clients forge
+	unsupported := version.Require(envoyversion.EarlyHeaderMutation, "forwarded_headers and trusted_proxies")
+	switch {
+	case unsupported != nil && f.AppendOnly:
+		return editedCopies(chains, func(m *httpv3.HttpConnectionManager) {
+			m.UseRemoteAddress, m.XffNumTrustedHops = boolean(true), 1 // without a trusted hop, Envoy would overwrite X-Forwarded-Proto
+		})
+	case unsupported != nil:
+		return nil, unsupported // it would keep the headers that clients forge
+	case f.AppendOnly:
+		return appendingClient(chains, nil)
+	}
+	others, err := appendingClient(chains, proxy.ForwardedHeaders)
+	if err != nil || len(f.Trusted) == 0 {
+		return others, err
+	}
+	proxies, err := appendingClient(chains, nil)
+	if err != nil {
+		return nil, err
 	}
 	var trusted []*corev3.CidrRange
 	for _, network := range f.Trusted {
 		trusted = append(trusted, &corev3.CidrRange{AddressPrefix: network.Addr().String(), PrefixLen: number(network.Bits())})
 	}
-	for _, chain := range chains {
-		others, proxies := proto.CloneOf(chain), proto.CloneOf(chain)
-		if err := appendClient(others, proxy.ForwardedHeaders); err != nil {
-			return nil, err
-		}
-		if all = append(all, others); trusted == nil {
-			continue
-		}
-		if err := appendClient(proxies, nil); err != nil {
-			return nil, err
-		}
-		proto.Merge(proxies, &listenerv3.FilterChain{FilterChainMatch: &listenerv3.FilterChainMatch{SourcePrefixRanges: trusted}})
-		all = append(all, proxies)
+	for i, chain := range proxies {
+		proto.Merge(chain, &listenerv3.FilterChain{FilterChainMatch: &listenerv3.FilterChainMatch{SourcePrefixRanges: trusted}})
+		all = append(all, others[i], chain)
 	}
 	return all, nil
 }
 
-// appendClient makes a filter chain remove some headers and then append the client's address to X-Forwarded-For, before anything reads
-// them. Envoy sets X-Forwarded-Proto if it is missing.
-func appendClient(chain *listenerv3.FilterChain, remove []string) error {
+// appendingClient returns filter chains that remove some headers and then append the client's address to X-Forwarded-For, before
+// anything reads them. Envoy sets X-Forwarded-Proto if it is missing.
+func appendingClient(chains []*listenerv3.FilterChain, remove []string) ([]*listenerv3.FilterChain, error) {
 	var mutations []fields
 	for _, name := range remove {
 		mutations = append(mutations, fields{"remove": name})
@@ -51,11 +57,21 @@ func appendClient(chain *listenerv3.FilterChain, remove []string) error {
 	mutations = append(mutations, fields{"append": fields{"header": fields{"key": "X-Forwarded-For", "value": "%DOWNSTREAM_DIRECT_REMOTE_ADDRESS_WITHOUT_PORT%"}}})
 	config, err := typedConfig("http.early_header_mutation.header_mutation.v3.HeaderMutation", fields{"mutations": mutations})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	_, err = editRequests(chain, func(m *httpv3.HttpConnectionManager) error {
+	return editedCopies(chains, func(m *httpv3.HttpConnectionManager) {
 		m.EarlyHeaderMutationExtensions = append(m.EarlyHeaderMutationExtensions, &corev3.TypedExtensionConfig{Name: "consul.forwarded_headers", TypedConfig: config})
-		return nil
 	})
-	return err
+}
+
+// editedCopies returns copies of filter chains, with a change to their HTTP connection managers.
+func editedCopies(chains []*listenerv3.FilterChain, change func(*httpv3.HttpConnectionManager)) (copies []*listenerv3.FilterChain, _ error) {
+	for _, chain := range chains {
+		chain = proto.CloneOf(chain)
+		if _, err := editRequests(chain, func(m *httpv3.HttpConnectionManager) error { change(m); return nil }); err != nil {
+			return nil, err
+		}
+		copies = append(copies, chain)
+	}
+	return copies, nil
 }

@@ -17,7 +17,7 @@ import (
 func (g *gateway) mesh() {
 	for _, s := range g.Mesher.Services {
 		for _, p := range g.Pools(s.Name, &s.Backend) {
-			g.addPool(p.SNI, p, s.Resolver, func() *clusterv3.Cluster {
+			g.addPool(p.SNI, p, noLink, s.Resolver, func() *clusterv3.Cluster {
 				cluster := g.poolCluster(p.SNI, s.Resolver)
 				if s.Resolver != nil && hashPolicies(s.Resolver.LoadBalancer) == nil { // there is nothing to hash
 					setLBPolicy(cluster, s.Resolver.LoadBalancer)
@@ -85,7 +85,7 @@ func (g *gateway) addSNIRoute(p proxy.SNIRoute) {
 		return cluster
 	}
 	if p.Instances != nil {
-		g.addPool(p.SNI, p.Pool, nil, produce)
+		g.addPool(p.SNI, p.Pool, noLink, nil, produce)
 		return
 	}
 	hosts := &endpointv3.LocalityLbEndpoints{}

@@ -26,12 +26,16 @@ func (g *gateway) poolCluster(name string, resolver *api.ServiceResolverConfigEn
 	return cluster
 }
 
-// addPool adds a cluster and its endpoints. If instances have host names, which EDS does not support, it uses a DNS cluster. The
-// cluster is rebuilt only if the gateway or its inputs change.
-func (g *gateway) addPool(name string, p proxy.Pool, of any, produce func() *clusterv3.Cluster) {
+// noLink is the link of a pool to which the gateway adds no TLS.
+var noLink = new(wire.GatewayService)
+
+// addPool adds a cluster and its endpoints, with the link's TLS. If instances have host names, which EDS does not support, it uses a DNS
+// cluster. The cluster is rebuilt only if the gateway or its inputs change.
+func (g *gateway) addPool(name string, p proxy.Pool, link *wire.GatewayService, of any, produce func() *clusterv3.Cluster) {
 	type inputs struct {
 		variant
 		own   *wire.NodeService
+		link  *wire.GatewayService
 		of    any
 		hosts list[*endpointv3.LbEndpoint]
 	}
@@ -39,17 +43,33 @@ func (g *gateway) addPool(name string, p proxy.Pool, of any, produce func() *clu
 		datacenter  string
 		onlyPassing bool
 	}
+	type ipKey key
 	hosts := proxy.Derive(&p.Instances.Derived, key{g.Datacenter, p.OnlyPassing}, func() []*endpointv3.LbEndpoint { return g.namedHosts(p) })
-	if hosts != nil {
-		g.addCached(Cluster, name, inputs{g.variant, g.Service, of, listOf(hosts)}, func() proto.Message {
-			cluster := produce()
-			g.byDNS(cluster, hosts...)
-			return cluster
+	setHosts := func(*clusterv3.Cluster, ...*endpointv3.LbEndpoint) {}
+	var needs []string
+	switch {
+	case hosts != nil:
+		setHosts = g.byDNS
+	case verifiesHosts(link):
+		setHosts, hosts = byIP, proxy.Derive(&p.Instances.Derived, ipKey{g.Datacenter, p.OnlyPassing}, func() []*endpointv3.LbEndpoint {
+			return instances(p.Instances, g.Datacenter, p.OnlyPassing, corev3.HealthStatus_UNKNOWN).GetLbEndpoints()
 		})
-		return
+	default:
+		needs = []string{name}
+		g.endpoints(name, &proxy.Target{Instances: p.Instances}, p.OnlyPassing)
 	}
-	g.addCached(Cluster, name, inputs{g.variant, g.Service, of, listOf(hosts)}, func() proto.Message { return produce() }, name)
-	g.endpoints(name, &proxy.Target{Instances: p.Instances}, p.OnlyPassing)
+	g.addCached(Cluster, name, inputs{g.variant, g.Service, link, of, listOf(hosts)}, func() proto.Message {
+		cluster := produce()
+		setHosts(cluster, hosts...)
+		originateTLS(cluster, link)
+		return cluster
+	}, needs...)
+}
+
+// byIP gives a cluster fixed hosts.
+func byIP(cluster *clusterv3.Cluster, hosts ...*endpointv3.LbEndpoint) {
+	cluster.EdsClusterConfig, cluster.ClusterDiscoveryType = nil, &clusterv3.Cluster_Type{Type: clusterv3.Cluster_STATIC}
+	cluster.LoadAssignment = static(cluster.GetName(), hosts...)
 }
 
 // namedHosts returns the healthy instances with host names, or else the last unhealthy one. It is nil if all have IP addresses.

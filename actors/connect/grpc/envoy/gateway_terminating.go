@@ -11,7 +11,6 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 
@@ -134,7 +133,6 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 		if c.GetName() != sni {
 			c.AltStatName = sni
 		}
-		c.TransportSocket = externalTLS(b.Link)
 		g.keepAlive(c)
 		if proxy.UsesHTTP2(protocol) {
 			speakHTTP2(c)
@@ -142,7 +140,6 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 	}
 	if b.Link.ServiceKind != wire.GatewayServiceDestination {
 		type inputs struct {
-			link     *wire.GatewayService
 			resolver *api.ServiceResolverConfigEntry
 			protocol string
 		}
@@ -151,7 +148,7 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 				continue
 			}
 			name := linkedName(in.Service, p.SNI)
-			g.addPool(name, p, inputs{b.Link, b.Resolver, protocol}, func() *clusterv3.Cluster {
+			g.addPool(name, p, b.Link, inputs{b.Resolver, protocol}, func() *clusterv3.Cluster {
 				cluster := g.poolCluster(name, b.Resolver)
 				setLBPolicy(cluster, linkedBalancer(in))
 				complete(cluster, p.SNI)
@@ -170,32 +167,16 @@ func (g *gateway) linkedClusters(in *proxy.Inbound, protocol string) (names []st
 		cluster := g.poolCluster(name, nil)
 		host := &endpointv3.LbEndpoint{HostIdentifier: &endpointv3.LbEndpoint_Endpoint{Endpoint: &endpointv3.Endpoint{Address: tcpAddress(address, b.Settings.Destination.Port)}}}
 		if proxy.IsIP(address) {
-			cluster.EdsClusterConfig, cluster.ClusterDiscoveryType = nil, &clusterv3.Cluster_Type{Type: clusterv3.Cluster_STATIC}
-			cluster.LoadAssignment = static(name, host)
+			byIP(cluster, host)
 		} else {
 			g.byDNS(cluster, host)
 		}
 		complete(cluster, sni)
+		originateTLS(cluster, b.Link)
 		g.add(Cluster, name, cluster)
 		names = append(names, sni)
 	}
 	return names
-}
-
-// externalTLS returns the upstream TLS for a linked service, or nil if its config entry has none.
-func externalTLS(link *wire.GatewayService) *corev3.TransportSocket {
-	if link.CAFile == "" {
-		return nil
-	}
-	validation := &tlsv3.CertificateValidationContext{TrustedCa: file(link.CAFile)}
-	if link.SNI != "" {
-		validation.MatchTypedSubjectAltNames = []*tlsv3.SubjectAltNameMatcher{{SanType: tlsv3.SubjectAltNameMatcher_DNS, Matcher: exactly(link.SNI)}}
-	}
-	common := &tlsv3.CommonTlsContext{ValidationContextType: &tlsv3.CommonTlsContext_ValidationContext{ValidationContext: validation}}
-	if link.CertFile != "" && link.KeyFile != "" {
-		common.TlsCertificates = []*tlsv3.TlsCertificate{{CertificateChain: file(link.CertFile), PrivateKey: file(link.KeyFile)}}
-	}
-	return tlsSocket(&tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: link.SNI})
 }
 
 func file(path string) *corev3.DataSource {

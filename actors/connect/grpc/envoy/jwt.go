@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +13,6 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh/envoytype"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -191,85 +188,4 @@ func remoteJWKS(provider string, r *api.RemoteJWKS) fields {
 // seconds formats a duration for protobuf JSON.
 func seconds(d time.Duration) string {
 	return strings.TrimRight(strings.TrimRight(strconv.FormatFloat(d.Seconds(), 'f', 9, 64), "0"), ".") + "s"
-}
-
-// jwksClusters adds the clusters from which Envoy fetches the providers' JWKS.
-func (c *draft) jwksClusters(names []string) {
-	for _, name := range names {
-		if p := c.Tokens.Providers[name]; p != nil && p.JSONWebKeySet != nil && p.JSONWebKeySet.Remote != nil {
-			cluster, err := jwksCluster(name, p.JSONWebKeySet.Remote)
-			if err != nil {
-				c.problem(api.JWTProvider+" "+name, err)
-				continue
-			}
-			body, err := envoytype.Build("envoy.config.cluster.v3.Cluster", cluster)
-			c.problem(api.JWTProvider+" "+name, err)
-			if err == nil {
-				c.resources.Of[Cluster][jwksClusterName(name)] = resource(body)
-			}
-		}
-	}
-}
-
-func jwksCluster(provider string, r *api.RemoteJWKS) (fields, error) {
-	u, err := url.ParseRequestURI(r.URI)
-	if err != nil {
-		return nil, err
-	}
-	port := map[string]int{"http": 80, "https": 443}[u.Scheme]
-	if u.Port() != "" {
-		if port, err = strconv.Atoi(u.Port()); err != nil {
-			return nil, err
-		}
-	}
-	name := jwksClusterName(provider)
-	cluster := fields{
-		"name": name, "type": string(api.DiscoveryTypeStrictDNS), "wait_for_warm_on_init": false, // a hung DNS server delays nothing else
-		"load_assignment": fields{"cluster_name": name, "endpoints": []fields{{"lb_endpoints": []fields{{
-			"endpoint": fields{"address": fields{"socket_address": fields{"address": u.Hostname(), "port_value": port}}},
-		}}}}},
-	}
-	validation := fields{}
-	if how := r.JWKSCluster; how != nil {
-		if how.DiscoveryType != "" {
-			cluster["type"] = string(how.DiscoveryType)
-		}
-		if how.ConnectTimeout > 0 {
-			cluster["connect_timeout"] = seconds(how.ConnectTimeout)
-		}
-		validation = validationOf(how.TLSCertificates)
-	}
-	if u.Scheme == "https" {
-		context := fields{"@type": tlsContext, "common_tls_context": fields{"validation_context": validation}}
-		if _, err := netip.ParseAddr(u.Hostname()); err != nil {
-			context["sni"] = u.Hostname()
-		}
-		cluster["transport_socket"] = fields{"name": "tls", "typed_config": context}
-	}
-	return cluster, nil
-}
-
-const tlsContext = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext"
-
-func validationOf(certificates *api.JWKSTLSCertificate) fields {
-	validation := fields{}
-	if certificates == nil {
-		return validation
-	}
-	if ca := certificates.TrustedCA; ca != nil {
-		switch {
-		case len(ca.InlineBytes) > 0:
-			validation["trusted_ca"] = fields{"inline_bytes": ca.InlineBytes}
-		case ca.InlineString != "":
-			validation["trusted_ca"] = fields{"inline_string": ca.InlineString}
-		case ca.EnvironmentVariable != "":
-			validation["trusted_ca"] = fields{"environment_variable": ca.EnvironmentVariable}
-		case ca.Filename != "":
-			validation["trusted_ca"] = fields{"filename": ca.Filename}
-		}
-	}
-	if p := certificates.CaCertificateProviderInstance; p != nil {
-		validation["ca_certificate_provider_instance"] = fields{"instance_name": p.InstanceName, "certificate_name": p.CertificateName}
-	}
-	return validation
 }

@@ -64,3 +64,16 @@ func TestAPIGatewaySDS(t *testing.T) {
 		`"serverNames":["a.example"]`, `"name":"own"`, `"name":"shared"`, `"clusterName":"vault"`, `"tlsMinimumProtocolVersion":"TLSv1_3"`,
 	}})
 }
+
+func TestOptionalAuthzWithoutUpstream(t *testing.T) {
+	for _, advisory := range []bool{false, true} {
+		snap := sidecarOf()
+		snap.Service.Proxy.EnvoyExtensions = []wire.EnvoyExtension{{Name: api.BuiltinExtAuthzExtension, Arguments: map[string]any{
+			"Config": map[string]any{"FailureModeAllow": advisory, "GrpcService": map[string]any{"Target": map[string]any{"Service": map[string]any{"Name": "authz"}}}},
+		}}}
+		built, err := new(Builder).Build(snap)
+		if got := plain(t, built.Of[Listener][public]); err == nil || strings.Contains(got, "tcp_proxy") != advisory {
+			t.Errorf("FailureModeAllow %v: %v, %s", advisory, err, got)
+		}
+	}
+}

@@ -48,15 +48,18 @@ func fallbacksOf(t *testing.T, b *Builder, snap *proxy.Snapshot, name string, ma
 }
 
 func TestRejectedPublicListener(t *testing.T) {
-	authz := wire.EnvoyExtension{Name: api.BuiltinExtAuthzExtension, Arguments: map[string]any{
-		"Config": map[string]any{"GrpcService": map[string]any{"Target": map[string]any{"URI": "127.0.0.1:1"}}},
-	}}
+	authz := func(advisory bool) wire.EnvoyExtension {
+		return wire.EnvoyExtension{Name: api.BuiltinExtAuthzExtension, Arguments: map[string]any{
+			"Config": map[string]any{"FailureModeAllow": advisory, "GrpcService": map[string]any{"Target": map[string]any{"URI": "127.0.0.1:1"}}},
+		}}
+	}
 	for want, extensions := range map[string][]wire.EnvoyExtension{
 		"rbac, refusal":                                  {},
 		"rbac needed, refusal":                           {inboundLua("needed", true)},
 		"rbac typo, rbac ignored, refusal":               {inboundLua("typo", false)},
 		"rbac typo needed, rbac needed ignored, refusal": {inboundLua("typo", false), inboundLua("needed", true)},
-		"rbac typo ext_authz, rbac ext_authz ignored, rbac ignored, refusal": {inboundLua("typo", false), authz},
+		"rbac typo ext_authz, rbac ext_authz ignored, rbac ignored, refusal": {inboundLua("typo", false), authz(true)},
+		"rbac typo ext_authz, rbac ext_authz ignored, refusal":               {inboundLua("typo", false), authz(false)},
 	} {
 		b, snap := new(Builder), httpSidecar(upstreamTo("db", 9191))
 		snap.Service.Proxy.EnvoyExtensions = extensions

@@ -7,21 +7,21 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/actor-consul/consul/messages/mesh/envoytype"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // text returns a message as compact JSON.
 func text(t *testing.T, m proto.Message) string {
 	t.Helper()
-	spaced, err := protojson.Marshal(m)
+	spaced, err := envoytype.Text(m)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var compact bytes.Buffer
-	if err := json.Compact(&compact, spaced); err != nil {
+	if err := json.Compact(&compact, []byte(spaced)); err != nil {
 		t.Fatal(err)
 	}
 	return compact.String()

@@ -208,6 +208,9 @@ func (c *connectEnvoyCommand) config(agent *api.Client, binary string) ([]byte, 
 			return nil, err
 		}
 	}
+	if err := b.TokenExposed(); err != nil {
+		c.UI.Warn("Envoy's admin interface will show the ACL token: " + err.Error())
+	}
 	err = c.watchCA(b, binary)
 	if err != nil {
 		return nil, err
