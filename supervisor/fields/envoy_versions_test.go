@@ -102,7 +102,7 @@ func (a *versionAudit) check(minor int, where string, names []string) {
 // checkSnapshot begins with the latest version, so that it also finds what older ones get from shared caches.
 func (a *versionAudit) checkSnapshot(snap *proxy.Snapshot) {
 	for minor := latestEnvoy; minor >= int(envoyversion.Oldest); minor-- {
-		resources, _ := (&envoy.Builder{EnvoyVersion: fmt.Sprintf("1.%d.0", minor), ReportsCluster: "reports"}).Build(snap)
+		resources, _ := (&envoy.Builder{EnvoyVersion: fmt.Sprintf("1.%d.0", minor), SystemRoots: someRoots, ReportsCluster: "reports"}).Build(snap)
 		for _, named := range resources.Of {
 			for name, r := range named {
 				if a.names[r.Version] == nil {

@@ -127,7 +127,7 @@ func newMeshWorld(t *testing.T, examples []*example, read map[string]bool) *mesh
 func (w *meshWorld) watchProxies() {
 	for id, s := range w.local.Load().Services {
 		if s.Kind != "" && w.proxies[id] == nil {
-			p := &watchedProxy{builder: envoy.Builder{EnvoyVersion: "1.40.0", SystemRoots: func() string { return "roots" }}}
+			p := &watchedProxy{builder: envoy.Builder{EnvoyVersion: "1.40.0", SystemRoots: someRoots}}
 			w.proxies[id] = p
 			w.mesh.Tell(&messages.WatchProxy{Until: w.t.Context(), ID: id, Deliver: func(u messages.ProxyUpdate) { p.latest.Store(withoutRenewals(u.Snapshot)) }})
 		}
@@ -393,3 +393,5 @@ func inlineCertificates(t *testing.T) (pairs []string) {
 	}
 	return pairs
 }
+
+func someRoots() string { return "roots" }

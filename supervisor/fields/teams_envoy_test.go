@@ -26,7 +26,7 @@ type envoyModel struct {
 }
 
 func (w *teams) observeEnvoy(seen facts, name string, snap *proxy.Snapshot) {
-	resources, _ := (&envoy.Builder{EnvoyVersion: "1.40.0"}).Build(snap) // a warning is not an effect
+	resources, _ := (&envoy.Builder{EnvoyVersion: "1.40.0", SystemRoots: someRoots}).Build(snap) // a warning is not an effect
 	m := envoyModel{w, resources, seen}
 	for id, r := range m.Of[envoy.Listener] {
 		l := new(listenerv3.Listener)

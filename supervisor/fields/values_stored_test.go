@@ -55,7 +55,7 @@ func TestEnvoyRejectsStoredValues(t *testing.T) {
 
 // fallback returns the first version of a resource that Envoy accepts, and the builder's problems.
 func (v *validator) fallback(snap *proxy.Snapshot, kind envoy.Kind, name string) (accepted, problems string) {
-	b := &envoy.Builder{EnvoyVersion: "1.40.0"}
+	b := &envoy.Builder{EnvoyVersion: "1.40.0", SystemRoots: someRoots}
 	for {
 		built, problem := b.Build(snap)
 		r := built.Of[kind][name]

@@ -171,7 +171,7 @@ func TestLinkedServicesShareNoNames(t *testing.T) {
 	build := func(in *proxy.Inbound) *Resources {
 		snap := gatewayOf(wire.ServiceKindTerminatingGateway, nil)
 		snap.Inbound = []*proxy.Inbound{in}
-		built, err := new(Builder).Build(snap)
+		built, err := withSystemRoots().Build(snap)
 		if err != nil {
 			t.Fatal(err)
 		}

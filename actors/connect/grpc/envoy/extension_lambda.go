@@ -116,7 +116,7 @@ func (x *extended) callLambda(service string, e *extension.Lambda, isTarget func
 		if !isTarget(name) {
 			continue
 		}
-		cluster, err := lambdaCluster(clusterID{name, serverNames[name]}, region)
+		cluster, err := x.lambdaCluster(clusterID{name, serverNames[name]}, region)
 		if err != nil {
 			return err
 		}
@@ -144,7 +144,12 @@ func (x *extended) keepHost(isTarget func(cluster string) bool) error {
 }
 
 // lambdaCluster returns a cluster for a region's Lambda endpoint.
-func lambdaCluster(id clusterID, region string) (*Resource, error) {
+func (c *draft) lambdaCluster(id clusterID, region string) (*Resource, error) {
+	host := "lambda." + region + ".amazonaws.com"
+	context, err := c.verifyingTLS(host, &api.JWKSTLSCertificate{})
+	if err != nil {
+		return nil, err
+	}
 	if id.stat == id.name {
 		id.stat = ""
 	}
@@ -152,9 +157,9 @@ func lambdaCluster(id clusterID, region string) (*Resource, error) {
 		"name": id.name, "alt_stat_name": id.stat, "type": "LOGICAL_DNS", "connect_timeout": "5s",
 		"metadata": fields{"filter_metadata": fields{"com.amazonaws.lambda": fields{"egress_gateway": true}}},
 		"load_assignment": fields{"cluster_name": id.name, "endpoints": []fields{{"lb_endpoints": []fields{{
-			"endpoint": fields{"address": fields{"socket_address": fields{"address": "lambda." + region + ".amazonaws.com", "port_value": 443}}},
+			"endpoint": fields{"address": fields{"socket_address": fields{"address": host, "port_value": 443}}},
 		}}}}},
-		"transport_socket": fields{"name": "tls", "typed_config": fields{"@type": tlsContext, "sni": "*.amazonaws.com"}},
+		"transport_socket": fields{"name": "tls", "typed_config": context},
 	})
 	if err != nil {
 		return nil, err

@@ -134,12 +134,22 @@ func TestExtensionThatFails(t *testing.T) {
 	}
 }
 
+func withSystemRoots() *Builder { return &Builder{SystemRoots: func() string { return "roots" }} }
+
 func TestLambda(t *testing.T) {
 	u := upstreamTo("db", 9191)
 	u.Chain.EnvoyExtensions = []api.EnvoyExtension{{Name: api.BuiltinAWSLambdaExtension, Arguments: map[string]any{"ARN": "arn:aws:lambda:eu-west-1:1:function:f"}}}
 	built, err := new(Builder).Build(httpSidecar(u))
-	if err != nil {
+	if err == nil || strings.Contains(plain(t, built.Of[Cluster][dbCluster]), "amazonaws") {
+		t.Errorf("the sidecar calls the function without system CAs: %v", err)
+	}
+	if built, err = withSystemRoots().Build(httpSidecar(u)); err != nil {
 		t.Fatal(err)
+	}
+	for _, want := range []string{`"trustedCa":{"inlineString":"roots"}`, `"matcher":{"exact":"lambda.eu-west-1.amazonaws.com"}`} {
+		if got := plain(t, built.Of[Cluster][dbCluster]); !strings.Contains(got, want) {
+			t.Errorf("the cluster is %s, want %s in it", got, want)
+		}
 	}
 	if got, want := plain(t, built.Of[Cluster][dbCluster]), `{"address":"lambda.eu-west-1.amazonaws.com","portValue":443}`; !strings.Contains(got, want) {
 		t.Errorf("the cluster is %s, want %s in it", got, want)
@@ -160,7 +170,7 @@ func TestLambdaBehindGateway(t *testing.T) {
 	for _, target := range u.Targets {
 		target.Instances.Nodes[0].Service.Kind = wire.ServiceKindTerminatingGateway
 	}
-	built, err := new(Builder).Build(httpSidecar(u))
+	built, err := withSystemRoots().Build(httpSidecar(u))
 	if err != nil || strings.Contains(plain(t, built.Of[Cluster][dbCluster]), "amazonaws") {
 		t.Errorf("the sidecar calls the function: %v", err)
 	}
@@ -169,7 +179,7 @@ func TestLambdaBehindGateway(t *testing.T) {
 	in := outsider("db", &wire.GatewayService{}, "http", instanceOf("db", "dc1", "10.0.0.2", 80, "passing"))
 	in.Behind.Settings.EnvoyExtensions = extensions
 	snap.Inbound = []*proxy.Inbound{in, outsider("other", &wire.GatewayService{}, "http", instanceOf("other", "dc1", "10.0.0.3", 80, "passing"))}
-	if built, err = new(Builder).Build(snap); err != nil {
+	if built, err = withSystemRoots().Build(snap); err != nil {
 		t.Fatal(err)
 	}
 	for kind, all := range built.Of {

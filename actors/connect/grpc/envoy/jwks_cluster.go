@@ -3,6 +3,7 @@ package envoy
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"net/url"
 	"strconv"
 
@@ -13,8 +14,7 @@ import (
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
-var errNoSystemRoots = errors.New("the agent's host has no system CA certificates to verify the key server with: " +
-	"set JWKSCluster.TLSCertificates.TrustedCA, or install them and restart the agent")
+var errNoSystemRoots = errors.New("the agent's host has no system CA certificates to verify the server with: install them and restart the agent")
 
 // jwksClusters adds the clusters from which Envoy fetches the providers' JWKS. Without its cluster, a provider's JWTs are all invalid.
 func (c *draft) jwksClusters(names []string) {
@@ -65,9 +65,9 @@ func (c *draft) jwksCluster(provider string, r *api.RemoteJWKS) (*Resource, erro
 		cluster["connect_timeout"] = seconds(how.ConnectTimeout)
 	}
 	if u.Scheme == "https" {
-		context, err := c.jwksTLS(u.Hostname(), cmp.Or(how.TLSCertificates, &api.JWKSTLSCertificate{}))
+		context, err := c.verifyingTLS(u.Hostname(), cmp.Or(how.TLSCertificates, &api.JWKSTLSCertificate{}))
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w, or set JWKSCluster.TLSCertificates.TrustedCA", err)
 		}
 		cluster["transport_socket"] = fields{"name": "tls", "typed_config": context}
 	}
@@ -80,8 +80,9 @@ func (c *draft) jwksCluster(provider string, r *api.RemoteJWKS) (*Resource, erro
 
 const tlsContext = "type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext"
 
-// jwksTLS returns the TLS context that verifies a key server. Envoy verifies nothing without trusted_ca, even with a certificate provider.
-func (c *draft) jwksTLS(host string, certificates *api.JWKSTLSCertificate) (fields, error) {
+// verifyingTLS returns the TLS context that verifies an HTTPS server. Envoy verifies nothing without trusted_ca, even with a certificate
+// provider.
+func (c *draft) verifyingTLS(host string, certificates *api.JWKSTLSCertificate) (fields, error) {
 	var trusted fields
 	switch ca := cmp.Or(certificates.TrustedCA, &api.JWKSTLSCertTrustedCA{}); {
 	case len(ca.InlineBytes) > 0:
