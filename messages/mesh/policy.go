@@ -19,6 +19,7 @@ type Policy struct {
 	Rules    []*Rule
 	Problems []error // permissions that cannot be evaluated; each denies every request that reaches it
 	bySource map[wire.IntentionSource]*Rule
+	compiled map[*wire.Intention][]Step
 }
 
 // Settings are the inputs of a Policy besides the intentions.
@@ -43,14 +44,17 @@ type Step struct {
 	*match.Condition
 	UnlessJWT  *api.IntentionJWTRequirement // the step does not match a request that satisfies this; nil: no exception
 	Allow      bool
-	Permission int // its position in the intention, from 1; 0: the step denies hidden dot segments
-	matcher    *match.Matcher
+	Permission int // its position in the intention, from 1; 0: the step denies hidden dot segments or, without a path, all requests
+	// Next is the later intention that the step comes from, for requests that match no permission. It is nil in the rule's own steps.
+	Next    *wire.Intention
+	matcher *match.Matcher
 }
 
 // NewPolicy builds the policy from the intentions that match one destination, sorted as by wire.Intentions.
 func NewPolicy(list []*wire.Intention, s Settings) *Policy {
-	p := &Policy{Settings: s, bySource: make(map[wire.IntentionSource]*Rule, len(list))}
-	for _, in := range p.ordered(list) {
+	p := &Policy{Settings: s, bySource: make(map[wire.IntentionSource]*Rule, len(list)), compiled: map[*wire.Intention][]Step{}}
+	list = p.ordered(list)
+	for _, in := range list {
 		rule := &Rule{Intention: in, From: p.caller(in.Source())}
 		if p.Rule(rule.From) != nil {
 			continue // shadowed, as "web => *" is by "* => db"
@@ -64,6 +68,9 @@ func NewPolicy(list []*wire.Intention, s Settings) *Policy {
 		}
 		rule.Steps = p.steps(in)
 		p.Rules, p.bySource[rule.From] = append(p.Rules, rule), rule
+	}
+	if !s.DefaultDeny && slices.ContainsFunc(list, FallsThrough) {
+		p.addFallbacks(list)
 	}
 	return p
 }
@@ -93,8 +100,11 @@ func (p *Policy) ordered(list []*wire.Intention) []*wire.Intention {
 	})
 }
 
-// steps translates the permissions of an intention.
+// steps translates the permissions of an intention, once.
 func (p *Policy) steps(in *wire.Intention) (steps []Step) {
+	if steps = p.compiled[in]; steps != nil || len(in.Permissions) == 0 {
+		return steps
+	}
 	add := func(s Step) {
 		s.matcher = s.Matcher()
 		steps = append(steps, s)
@@ -117,6 +127,7 @@ func (p *Policy) steps(in *wire.Intention) (steps []Step) {
 		}
 		add(Step{Condition: match.Granting(permission, p.Normalization), Allow: true, Permission: i + 1})
 	}
+	p.compiled[in] = steps
 	return steps
 }
 

@@ -16,6 +16,8 @@ type Verdict struct {
 	ByDefault  bool // no intention or no permission matches
 	MissingJWT bool // denied because the request lacks a required JWT
 	DotSegment bool // denied because the path hides a dot segment
+	// Next is the later intention that denies a request which matches no permission. Permission then refers to that intention.
+	Next *wire.Intention
 }
 
 // Evaluate decides a normalized request. hasJWT reports whether the request carries a valid JWT that satisfies a requirement.
@@ -32,9 +34,13 @@ func (p *Policy) Evaluate(caller wire.IntentionSource, r *match.Request, hasJWT 
 		return Verdict{Allowed: true}
 	}
 	for _, s := range rule.Steps {
-		if s.matcher.Matches(r) && (s.UnlessJWT == nil || !hasJWT(s.UnlessJWT)) {
-			return Verdict{Allowed: s.Allow, Permission: s.Permission, MissingJWT: s.UnlessJWT != nil, DotSegment: s.Permission == 0}
+		if !s.matcher.Matches(r) || s.UnlessJWT != nil && hasJWT(s.UnlessJWT) {
+			continue
 		}
+		if s.Next != nil && s.Allow {
+			break // a later intention can only deny
+		}
+		return Verdict{Allowed: s.Allow, Permission: s.Permission, MissingJWT: s.UnlessJWT != nil, DotSegment: s.Permission == 0 && s.Path.Regex != "", Next: s.Next}
 	}
 	return Verdict{Allowed: !p.DefaultDeny, ByDefault: true}
 }
@@ -46,8 +52,8 @@ func (p *Policy) SkippedForHeaders(caller wire.IntentionSource, r *match.Request
 		return nil
 	}
 	for _, s := range rule.Steps {
-		withoutHeaders := match.Condition{Path: s.Path, Methods: s.Methods}
-		if (v.ByDefault || s.Permission < v.Permission) && len(s.Headers) > 0 && withoutHeaders.Matcher().Matches(r) {
+		withoutHeaders := match.Condition{Path: s.Path, Methods: s.Methods, AnyMethodCase: s.AnyMethodCase}
+		if s.Next == nil && (v.ByDefault || v.Next != nil || s.Permission < v.Permission) && len(s.Headers) > 0 && withoutHeaders.Matcher().Matches(r) {
 			permissions = append(permissions, s.Permission)
 		}
 	}

@@ -29,7 +29,12 @@ func onHeader(h headerRule) httpRule {
 	return httpRule{Header: []headerRule{h}}
 }
 
-// evaluate decides a request, written as a path or as the values of the header x-a separated by "|".
+func onHost(h headerRule) httpRule {
+	h.Name = ":authority"
+	return httpRule{Header: []headerRule{h}}
+}
+
+// evaluate decides a request. It is written as a path, or as values separated by "|", which are the header x-a, the host and the method.
 func evaluate(t *testing.T, p *Policy, request string, hasJWT bool) Verdict {
 	t.Helper()
 	r := &match.Request{Method: "GET", Path: "/", Header: http.Header{}}
@@ -39,7 +44,7 @@ func evaluate(t *testing.T, p *Policy, request string, hasJWT bool) Verdict {
 			t.Fatal(err)
 		}
 	} else if request != "" {
-		r.Header = http.Header{"X-A": strings.Split(request, "|")}
+		r.Method, r.Header = request, http.Header{"X-A": strings.Split(request, "|"), ":authority": {request}}
 	}
 	return p.Evaluate(web, r, func(*api.IntentionJWTRequirement) bool { return hasJWT })
 }
@@ -64,6 +69,31 @@ func TestPermissions(t *testing.T) {
 		{onHeader(headerRule{Regex: `a\D`, IgnoreCase: true}), []string{"AB"}, []string{"c,ab"}, []string{"a1"}},
 		{onHeader(headerRule{Present: true, Invert: true}), []string{""}, nil, []string{"a"}},
 		{onHeader(headerRule{Exact: "a", Invert: true}), []string{"b"}, []string{"", "a,b"}, []string{"a", "b|a"}},
+		{httpRule{Methods: []string{"PUT", "POST"}}, []string{"POST"}, []string{"Post", "put"}, []string{"GET", "get"}},
+
+		{httpRule{PathRegex: `^/admin$|\A\Q/b/c\E\z`}, []string{"/admin", "/b/c"}, []string{"/admin;x", "//admin", "/b//c;x"}, []string{"/admins", "/x/admin"}},
+		{httpRule{PathRegex: `/admin(/|$).*`}, []string{"/admin", "/admin/x"}, []string{"/admin;x"}, []string{"/administrator"}},
+		{onHeader(headerRule{Regex: `^(a|b)$`}), []string{"a"}, []string{"c, a", "b,c", "c,a,d"}, []string{"ab", "c,ad"}},
+		{onHeader(headerRule{Regex: `(?m)(^|.*-)a[$^]?\$?$`}), []string{"a", "x-a$"}, []string{"c,a^,d"}, []string{"ba"}},
+
+		{onHost(headerRule{Exact: "a.b"}), []string{"a.b"}, []string{"A.b", "a.b.", "a.b:80", "A.B.:", "u@a.b"}, []string{"a.bc", "a.b.c", "xa.b"}},
+		{onHost(headerRule{Exact: "a.b.:81"}), []string{"a.b.:81"}, []string{"A.b:81", "a.b:081"}, []string{"a.b", "a.b:82"}},
+		{onHost(headerRule{Exact: "a.b:443"}), []string{"a.b:443"}, []string{"a.b", "a.b.:443"}, []string{"a.b:80"}},
+		{onHost(headerRule{Suffix: ".b"}), []string{"a.b"}, []string{"a.B.:80"}, []string{"a.b.c"}},
+		{onHost(headerRule{Regex: `^(?P<name>[^a-z])\.b$`}), []string{"A.b"}, []string{"A.b:1", "1.B."}, []string{"a.b"}},
+		{onHost(headerRule{Exact: "a.b", Invert: true}), []string{"c.d"}, []string{"A.b", "a.b:80"}, []string{"a.b"}},
+
+		{onHeader(headerRule{Regex: `m(ö|ü)ller`}), []string{"müller"}, nil, []string{"mäller", "miller"}},
+		{onHeader(headerRule{Regex: `m.ller`}), []string{"miller", "m\xfcller"}, []string{"müller", "m東ller"}, []string{"müüller"}},
+		{onHeader(headerRule{Exact: "Mü", IgnoreCase: true}), []string{"mü"}, []string{"MÜ"}, []string{"mö"}},
+		{onHeader(headerRule{Contains: "ü", IgnoreCase: true}), []string{"müller"}, []string{"MÜLLER"}, []string{"mö"}},
+		{httpRule{PathRegex: `/café`}, nil, []string{"/café", "/caf%c3%a9"}, []string{"/cafe"}},
+		// Only stored permissions have these expressions.
+		{onHeader(headerRule{Regex: `m[iöü]ller`}), []string{"miller"}, []string{"müller", "mäller"}, []string{"maller"}},
+		{onHeader(headerRule{Regex: `(?i)[^aö]+`}), []string{"b"}, []string{"ü"}, []string{"a", "A"}},
+		{onHeader(headerRule{Regex: `\p{Greek}+`}), nil, []string{"αβγ"}, []string{"abc"}},
+		{onHeader(headerRule{Regex: `mü?`, IgnoreCase: true}), []string{"m", "Mü"}, []string{"MÜ"}, []string{"mö"}},
+		{httpRule{PathRegex: `/\pL+`}, []string{"/abc"}, []string{"/é"}, []string{"/1"}},
 		{httpRule{PathRegex: "("}, nil, []string{"/", "a"}, nil},
 	} {
 		policy := func(p api.IntentionPermission, deny bool) *Policy {

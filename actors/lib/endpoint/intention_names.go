@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -23,8 +24,8 @@ func CheckIntentionNames(source, destination string) error {
 	return nil
 }
 
-// checkNewIntentions checks the names and tenancy of the sources that an entry adds, or whose action it changes. A stored source
-// must not block changes to the destination's other intentions.
+// checkNewIntentions checks the names and tenancy of the sources that an entry adds, or whose action it changes, and their new
+// permissions. A stored source must not block changes to the destination's other intentions.
 func checkNewIntentions(env *Env, entry wire.ConfigEntry) error {
 	e, ok := wire.PlainEntry(entry).(*wire.ServiceIntentions)
 	if !ok {
@@ -42,6 +43,24 @@ func checkNewIntentions(env *Env, entry wire.ConfigEntry) error {
 		}
 		if err := cmp.Or(CheckIntentionNames(s.Name, e.Name), wire.CheckTenancy(s)); err != nil && !slices.ContainsFunc(stored, same) {
 			return fmt.Errorf("Sources[%d]: %w", i, err)
+		}
+		if err := checkNewPermissions(s, stored); err != nil {
+			return fmt.Errorf("Sources[%d].%w", i, err)
+		}
+	}
+	return nil
+}
+
+// checkNewPermissions rejects a permission that the proxies cannot enforce as it is written, unless the source already has it.
+func checkNewPermissions(s *api.SourceIntention, stored []*api.SourceIntention) error {
+	for i, p := range s.Permissions {
+		has := func(old *api.SourceIntention) bool {
+			return old.Name == s.Name && old.Peer == s.Peer && slices.ContainsFunc(old.Permissions, func(o *api.IntentionPermission) bool {
+				return o != nil && o.HTTP != nil && o.Action == p.Action && o.HTTP.PathRegex == p.HTTP.PathRegex && slices.Equal(o.HTTP.Header, p.HTTP.Header)
+			})
+		}
+		if err := match.CheckPermissionCharacters(p); err != nil && !slices.ContainsFunc(stored, has) {
+			return fmt.Errorf("Permissions[%d]: %w", i, err)
 		}
 	}
 	return nil

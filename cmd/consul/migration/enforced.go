@@ -145,7 +145,7 @@ func reportGateway(c *cluster, entry string, e *enforcedEntry) {
 }
 
 const (
-	jwtEffect = "requests without a valid JWT get 403, and all get 503 if the jwt-provider is missing"
+	jwtEffect = "requests without a valid JWT get 403, as do other spellings of the rule's path, method or headers. All get 503 if the jwt-provider is missing"
 	jwtAdvice = "check that the jwt-provider exists, and that clients send its JWTs. " +
 		"A rule without the JWT gets 503 if its service splits, redirects or fails over to a service behind the JWT"
 )

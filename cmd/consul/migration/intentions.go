@@ -34,8 +34,12 @@ func checkIntentions(ctx context.Context, c *cluster) error {
 		for _, o := range mesh.Overrides(all, deny) {
 			reportOverride(c, o)
 		}
+		if !deny {
+			reportUnmatched(c, all)
+		}
 	}
 	reportPermissions(c, all)
+	reportSpellings(c, all)
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/miekg/dns"
 
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/mesh/routecheck"
 )
 
@@ -86,7 +87,7 @@ func checkHTTPMatch(m api.HTTPMatch) error {
 			return fmt.Errorf("Path, %s type match doesn't start with '/': %q", m.Path.Match, m.Path.Value)
 		}
 	case api.HTTPPathMatchRegularExpression:
-		return checkExpression("Path, value", m.Path.Value)
+		return first(checkExpression("Path, value", m.Path.Value), match.CheckCharacters(m.Path.Value))
 	default:
 		return errors.New("Path, match type should be one of exact, prefix, or regex")
 	}
@@ -109,7 +110,7 @@ func checkCondition(name, expression string, known bool, types string) error {
 	case !known:
 		return errors.New("match type should be one of " + types)
 	default:
-		return first(routecheck.Line("Name", name), checkExpression("value", expression))
+		return first(routecheck.Line("Name", name), checkExpression("value", expression), match.CheckCharacters(expression))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/mesh/routecheck"
 )
 
@@ -33,7 +34,7 @@ func checkServiceRouter(e *api.ServiceRouterConfigEntry) error {
 		if err := checkRouteMatch(httpMatch{at, " "}, http); err != nil {
 			return err
 		}
-		if err := first(routecheck.Match(route.Match), routecheck.Written.Destination(route.Destination)); err != nil {
+		if err := first(routecheck.Match(route.Match), checkRouteCharacters(http), routecheck.Written.Destination(route.Destination)); err != nil {
 			return fmt.Errorf("%s: %w", at, err)
 		}
 		to := route.Destination
@@ -50,6 +51,18 @@ func checkServiceRouter(e *api.ServiceRouterConfigEntry) error {
 		}
 	}
 	return nil
+}
+
+// checkRouteCharacters is not part of routecheck.Match, because stored routes stay in effect.
+func checkRouteCharacters(http *api.ServiceRouteHTTPMatch) error {
+	err := match.CheckCharacters(http.PathRegex)
+	for _, h := range http.Header {
+		err = first(err, match.CheckCharacters(h.Regex))
+	}
+	for _, q := range http.QueryParam {
+		err = first(err, match.CheckCharacters(q.Regex))
+	}
+	return err
 }
 
 func checkRouteMatch(m httpMatch, http *api.ServiceRouteHTTPMatch) error {

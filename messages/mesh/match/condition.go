@@ -28,6 +28,8 @@ type Condition struct {
 	Path    Text
 	Headers []HeaderCondition
 	Methods []string
+	// AnyMethodCase makes Methods ignore case. Frameworks such as Django convert the method to upper case before they route it.
+	AnyMethodCase bool
 }
 
 // Granting returns the condition under which a permission allows a request: the request must be spelled as the permission says.
@@ -45,7 +47,10 @@ func conditionOf(p *api.IntentionPermission, n Normalization, restricts bool) *C
 	if p.HTTP == nil {
 		return &Condition{}
 	}
-	c := &Condition{Path: Text{Exact: p.HTTP.PathExact, Prefix: p.HTTP.PathPrefix, Regex: p.HTTP.PathRegex}, Methods: p.HTTP.Methods}
+	c := &Condition{Path: Text{Exact: p.HTTP.PathExact, Prefix: p.HTTP.PathPrefix, Regex: NarrowCharacters(p.HTTP.PathRegex)}, Methods: p.HTTP.Methods}
+	if restricts {
+		c.Path.Regex, c.AnyMethodCase = widenCharacters(p.HTTP.PathRegex), true
+	}
 	if !n.InsecureDisablePathNormalization {
 		c.Path.Exact, c.Path.Prefix = canonicalEscapes(c.Path.Exact), canonicalEscapes(c.Path.Prefix)
 		if restricts {
@@ -53,19 +58,24 @@ func conditionOf(p *api.IntentionPermission, n Normalization, restricts bool) *C
 		}
 	}
 	for _, h := range p.HTTP.Header {
-		value := Text{Exact: h.Exact, Prefix: h.Prefix, Suffix: h.Suffix, Contains: h.Contains, Regex: h.Regex}
-		if h.IgnoreCase && h.Regex != "" {
-			value.Regex = "(?i)" + h.Regex
-		} else if value != (Text{}) {
-			value.IgnoreCase = h.IgnoreCase
+		value, name := valueOf(h), h.Name
+		if strings.HasPrefix(name, ":") {
+			name = lowerASCII(name)
 		}
 		missing := h.Invert && (value == Text{} || p.Action != api.IntentionActionAllow) // omitting a header must not avoid a deny
-		if restricts != h.Invert && !strings.HasPrefix(h.Name, ":") {                    // this value counts against the caller
-			value = anyElement(value)
-		}
-		c.Headers = append(c.Headers, HeaderCondition{h.Name, value, h.Invert, missing})
+		c.Headers = append(c.Headers, HeaderCondition{name, HeaderValue(name, value, restricts != h.Invert), h.Invert, missing})
 	}
 	return c
+}
+
+func valueOf(h api.IntentionHTTPHeaderPermission) Text {
+	value := Text{Exact: h.Exact, Prefix: h.Prefix, Suffix: h.Suffix, Contains: h.Contains, Regex: h.Regex}
+	if h.IgnoreCase && h.Regex != "" {
+		value.Regex = "(?i)" + h.Regex
+	} else if value != (Text{}) {
+		value.IgnoreCase = h.IgnoreCase
+	}
+	return value
 }
 
 // CheckPermission returns an error if a regular expression in a permission is invalid. Only entries written by Consul can have one.
@@ -84,7 +94,7 @@ func CheckPermission(p *api.IntentionPermission) error {
 
 // Matcher compiles the condition.
 func (c *Condition) Matcher() *Matcher {
-	m := &Matcher{methods: c.Methods}
+	m := &Matcher{methods: c.Methods, anyCase: c.AnyMethodCase}
 	if c.Path != (Text{}) {
 		m.path = c.Path.rule()
 	}

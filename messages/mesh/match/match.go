@@ -33,6 +33,7 @@ func (r *Request) Cookies(name string) (values []string) {
 type Matcher struct {
 	path    func(path string) bool // nil: any
 	methods []string               // none: any
+	anyCase bool                   // of the method
 	headers []headerMatcher
 	params  []paramMatcher
 }
@@ -69,7 +70,7 @@ type paramMatcher struct {
 
 // Matches reports whether a request meets every condition.
 func (m *Matcher) Matches(r *Request) bool {
-	if m.path != nil && !m.path(r.Path) || len(m.methods) > 0 && !slices.Contains(m.methods, r.Method) {
+	if m.path != nil && !m.path(r.Path) || len(m.methods) > 0 && !m.hasMethod(r.Method) {
 		return false
 	}
 	for _, h := range m.headers {
@@ -83,6 +84,10 @@ func (m *Matcher) Matches(r *Request) bool {
 		}
 	}
 	return true
+}
+
+func (m *Matcher) hasMethod(method string) bool {
+	return slices.ContainsFunc(m.methods, func(own string) bool { return own == method || m.anyCase && strings.EqualFold(own, method) })
 }
 
 // ForRoute returns the matcher of a route.
@@ -145,11 +150,11 @@ func textRule(t text) func(string) bool {
 	case t.contains != "":
 		return func(value string) bool { return strings.Contains(value, t.contains) }
 	case t.regex != "":
-		whole, err := regexp.Compile("^" + group(t.regex) + "$")
+		whole, err := regexp.Compile("^" + latin1(group(t.regex)) + "$")
 		if err != nil {
 			return func(string) bool { return false }
 		}
-		return whole.MatchString
+		return func(value string) bool { return whole.MatchString(latin1(value)) }
 	default: // present
 		return func(string) bool { return true }
 	}

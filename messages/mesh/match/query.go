@@ -28,7 +28,7 @@ func QuerySpellings(conditions []api.HTTPQueryMatch) (patterns []string) {
 			}
 		}
 		patterns = append(patterns, beforeParameter+name+value+afterParameter)
-		ambiguous = append(ambiguous, beforeParameter+name+`=[^&]*[%+].*`, beforeParameter+name+anyValue+`&(?:.*&)?`+name+anyValue+afterParameter)
+		ambiguous = append(ambiguous, beforeParameter+name+`=[^&]*(?:[%+]|`+nonASCII+`).*`, beforeParameter+name+anyValue+`&(?:.*&)?`+name+anyValue+afterParameter)
 		hasRegex = hasRegex || q.Match == api.HTTPQueryMatchRegularExpression
 	}
 	if hasRegex { // it cannot be applied to the decoded value, so any value counts unless the parameters have only one reading

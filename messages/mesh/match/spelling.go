@@ -31,7 +31,7 @@ func anySpelling(path Text) Text {
 	case path.Prefix != "" && path.Prefix != "/":
 		return Text{Regex: literalSpellings(path.Prefix) + ".*"}
 	case path.Regex != "":
-		return Text{Regex: group(replaceSlashes(path.Regex)) + parameterPattern}
+		return Text{Regex: between("", regexSpellings(path.Regex), parameterPattern)}
 	}
 	return path
 }
@@ -65,50 +65,20 @@ func HexPattern(c byte) string {
 	return digit(c>>4) + digit(c&15)
 }
 
-// regexToken matches the parts of a regular expression in which a slash can occur: quoted text, an escape, a character class, or the
-// slash itself.
-var regexToken = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|\\.|\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\]])*\]|/`)
-
-// replaceSlashes makes each literal slash of a valid regular expression match any path separator.
-func replaceSlashes(regex string) string {
-	return regexToken.ReplaceAllStringFunc(regex, func(token string) string {
-		if token == "/" || token == `\/` {
+// regexSpellings makes each literal slash of a valid regular expression match any path separator, and non-ASCII characters match their
+// escapes.
+func regexSpellings(regex string) string {
+	return replaceTokens(regex, func(token, _ string) string {
+		switch {
+		case token == "/" || token == `\/`:
 			return "(?:" + separatorPattern + ")"
+		case isNonASCIILiteral(token):
+			return "(?:" + literalSpellings(token) + ")"
+		case token == nonASCII:
+			return `(?:(?:%(?:25)*[89a-fA-F][0-9a-fA-F])+)`
 		}
 		return token
 	})
-}
-
-// group puts a valid regular expression in parentheses. It closes a trailing \Q, which would quote the parenthesis.
-func group(regex string) string {
-	if tokens := regexToken.FindAllString(regex, -1); len(tokens) > 0 {
-		if last := tokens[len(tokens)-1]; strings.HasPrefix(last, `\Q`) && !strings.HasSuffix(last, `\E`) {
-			regex += `\E`
-		}
-	}
-	return "(?:" + regex + ")"
-}
-
-// anyElement widens a header condition to each element of a comma-separated list. HTTP defines such a list as equivalent to several
-// header lines, and proxies, including older versions of Envoy, join the lines before they match.
-func anyElement(value Text) Text {
-	var element string
-	switch {
-	case value.Exact != "":
-		element = regexp.QuoteMeta(value.Exact)
-	case value.Prefix != "":
-		element = regexp.QuoteMeta(value.Prefix) + ".*"
-	case value.Suffix != "":
-		element = ".*" + regexp.QuoteMeta(value.Suffix)
-	case value.Regex != "":
-		element = group(value.Regex)
-	default:
-		return value
-	}
-	if value.IgnoreCase {
-		element = "(?i:" + element + ")"
-	}
-	return Text{Regex: `(?:.*,[ \t]*)?` + element + `(?:[ \t]*,.*)?`}
 }
 
 // LeavesRewrite returns a regular expression for the targets, with their query, that have ".." as a segment once their prefix is

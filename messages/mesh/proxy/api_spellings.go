@@ -51,26 +51,73 @@ func pathRegex(regex string) api.HTTPPathMatch {
 }
 
 // withSpellings adds rules that deny the requests which a service could still read as those of a restricted rule: //admin,
-// /public/..;/admin, or ?a=%31. Intentions use the same patterns for paths.
+// /public/..;/admin, the method Post, or ?a=%31. Intentions use the same patterns, except for queries.
 func (b *apiBuilder) withSpellings(rules []apiRule) (all []apiRule) {
-	n := match.NormalizationOf(b.Mesh)
-	if !n.InsecureDisablePathNormalization && slices.ContainsFunc(rules, apiRule.restricted) {
+	n, lastRestricted := match.NormalizationOf(b.Mesh), -1
+	for i, r := range rules {
+		if r.restricted() {
+			lastRestricted = i
+		}
+	}
+	if !n.InsecureDisablePathNormalization && lastRestricted >= 0 {
 		all = append(all, denying(api.HTTPMatch{Path: pathRegex(match.HiddenDotSegment().Path.Regex)}))
 	}
-	for _, r := range rules {
+	for i, r := range rules {
+		if !r.restricted() && i < lastRestricted { // it exempts its requests from that rule
+			r.HTTPMatch = grantingMatch(r.HTTPMatch)
+		}
 		if all = append(all, r); !r.restricted() {
 			continue
 		}
-		m, _ := apigateway.ValidPart(r.HTTPMatch)
-		path := apiMatch(m)
-		wide := match.Restricting(&api.IntentionPermission{HTTP: &api.IntentionHTTPPermission{PathExact: path.PathExact, PathPrefix: path.PathPrefix, PathRegex: path.PathRegex}}, n)
-		if !n.InsecureDisablePathNormalization && wide.Path.Regex != "" {
-			m.Path = pathRegex(wide.Path.Regex)
-			all = append(all, denying(m))
+		valid, _ := apigateway.ValidPart(r.HTTPMatch)
+		wide := restrictingMatch(valid, n)
+		if wide.Path != valid.Path || !slices.Equal(wide.Headers, valid.Headers) {
+			all = append(all, denying(wide))
 		}
-		all = append(all, denyingQueries(m)...)
+		all = append(all, denyingQueries(wide)...)
 	}
 	return all
+}
+
+// restrictingMatch widens a match to the other spellings of its path, method and headers.
+func restrictingMatch(m api.HTTPMatch, n match.Normalization) api.HTTPMatch {
+	path := apiMatch(m)
+	wide := match.Restricting(&api.IntentionPermission{HTTP: &api.IntentionHTTPPermission{PathExact: path.PathExact, PathPrefix: path.PathPrefix, PathRegex: path.PathRegex}}, n)
+	if wide.Path.Regex != "" {
+		m.Path = pathRegex(wide.Path.Regex)
+	}
+	if m.Method != api.HTTPMatchMethodAll {
+		method := api.HTTPHeaderMatch{Name: ":method", Match: api.HTTPHeaderMatchExact, Value: string(m.Method)}
+		m.Method, m.Headers = api.HTTPMatchMethodAll, append(slices.Clip(m.Headers), method)
+	}
+	m.Headers = headerSpellings(m.Headers, true)
+	return m
+}
+
+// grantingMatch narrows a match to the requests that have no other reading.
+func grantingMatch(m api.HTTPMatch) api.HTTPMatch {
+	if m.Path.Match == api.HTTPPathMatchRegularExpression {
+		m.Path.Value = match.NarrowCharacters(m.Path.Value)
+	}
+	m.Headers, m.Query = headerSpellings(m.Headers, false), slices.Clone(m.Query)
+	for i, q := range m.Query {
+		if q.Match == api.HTTPQueryMatchRegularExpression {
+			m.Query[i].Value = match.NarrowCharacters(q.Value)
+		}
+	}
+	return m
+}
+
+// headerSpellings applies match.HeaderValue to the header conditions of a rule that restricts or grants access.
+func headerSpellings(headers []api.HTTPHeaderMatch, restricts bool) []api.HTTPHeaderMatch {
+	headers = slices.Clone(headers)
+	for i, h := range apiMatch(api.HTTPMatch{Headers: headers}).Header {
+		value := match.HeaderValue(h.Name, match.Text{Exact: h.Exact, Prefix: h.Prefix, Suffix: h.Suffix, Regex: h.Regex}, restricts != h.Invert)
+		if value.Regex != "" {
+			headers[i].Match, headers[i].Value = api.HTTPHeaderMatchRegularExpression, value.Regex
+		}
+	}
+	return headers
 }
 
 // denyingQueries returns the rules that deny the other spellings of a match's query.

@@ -68,7 +68,7 @@ func Regex(expression string) error {
 		}
 		name := found[1] + found[2]
 		if name == "LC" || name == "Cn" || name != "" && name != "Any" && unicode.Categories[name] == nil && unicode.Scripts[name] == nil {
-			return fmt.Errorf(`Envoy does not know the class %s: use a name such as \p{L} or \p{Greek}`, found[0])
+			return fmt.Errorf("Envoy does not know the class %s: list the characters instead", found[0])
 		}
 	}
 	return nil

@@ -131,7 +131,7 @@ func (r *rules) permissions(steps []mesh.Step) (differ []fields) {
 		if s.Allow == r.defaultDeny {
 			differ = append(differ, requests.all(append([]fields{request}, earlier...)...))
 		}
-		if s.Permission != 0 || r.defaultDeny { // in a deny list, nothing needs to exclude the step that denies dot segments
+		if s.Permission != 0 || r.defaultDeny { // in a deny list, nothing needs to exclude a deny that is not a permission
 			earlier = slices.Insert(earlier, 0, requests.except(request))
 		}
 	}
@@ -150,7 +150,11 @@ func requestOf(c *match.Condition) fields {
 		conditions = append(conditions, headerOf(h))
 	}
 	if len(c.Methods) > 0 {
-		conditions = append(conditions, fields{"header": fields{"name": ":method", "string_match": matches(strings.Join(c.Methods, "|"))}})
+		methods := strings.Join(c.Methods, "|")
+		if c.AnyMethodCase {
+			methods = "(?i)" + methods
+		}
+		conditions = append(conditions, fields{"header": fields{"name": ":method", "string_match": matches(methods)}})
 	}
 	if len(conditions) == 0 {
 		return anything

@@ -145,7 +145,7 @@ func (a *auditor) classify(c Connection, o *observation) {
 		add(&r.Denied, "by "+d.By.String())
 	case o.lastAllowed.IsZero() && !d.PerRequest(): // Envoy reports only the denials among a caller's requests
 		add(&r.Denied, "all of its traffic was denied")
-	case d.By != nil && a.Mesh.DefaultAllow && fallsThrough(d.By):
+	case d.By != nil && a.leavesOpen(c, d.By):
 		add(&r.Review, fallThroughNote(d.By))
 	case d.By != nil && !isCatchAll(d.By):
 		r.Covered++
@@ -216,15 +216,18 @@ func isCatchAll(i *wire.Intention) bool {
 	return i.Source() == wire.IntentionSource{Name: wire.WildcardName} && i.DestinationName == wire.WildcardName
 }
 
-// fallsThrough reports whether a request can miss all permissions of an L7 intention. The default policy decides such a request.
-func fallsThrough(i *wire.Intention) bool {
-	return len(i.Permissions) > 0 && !slices.ContainsFunc(i.Permissions, func(p *api.IntentionPermission) bool {
-		return p != nil && p.HTTP != nil && p.HTTP.PathPrefix == "/" && len(p.HTTP.Methods)+len(p.HTTP.Header) == 0
-	})
+// leavesOpen reports whether default deny would block more of a connection's requests: some match no permission of its L7 intention,
+// and no later intention denies them all.
+func (a *auditor) leavesOpen(c Connection, by *wire.Intention) bool {
+	if !a.Mesh.DefaultAllow || !mesh.FallsThrough(by) {
+		return false
+	}
+	next := mesh.NewPolicy(mesh.Matching(a.Intentions, c.From(), c.Destination), mesh.Settings{}).Rule(c.From()).Fallback()
+	return next == nil || next.Action != api.IntentionActionDeny
 }
 
 func fallThroughNote(i *wire.Intention) string {
-	return fmt.Sprintf("the default policy decides the requests that match no permission of %s; add a final permission with PathPrefix = \"/\"", i)
+	return fmt.Sprintf("default deny would block the requests that match no permission of %s; add a final permission with PathPrefix = \"/\"", i)
 }
 
 // plainName matches the names that Write accepts. Proxies choose the names in their reports, so this excludes wildcards, the

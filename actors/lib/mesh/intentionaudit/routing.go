@@ -155,7 +155,7 @@ func (a *auditor) classifyNeed(c Connection, n need) {
 		add(&r.Denied, "by the default policy")
 	case !a.allowedNow(c):
 		add(&r.Denied, "by "+d.By.String())
-	case d.By != nil && a.Mesh.DefaultAllow && fallsThrough(d.By) && !n.nameOnly:
+	case d.By != nil && !n.nameOnly && a.leavesOpen(c, d.By):
 		add(&r.Review, fallThroughNote(d.By))
 	case d.By != nil && !isCatchAll(d.By):
 	case n.certainty == dormant:

@@ -35,7 +35,7 @@ func TestCheckedRequest(t *testing.T) {
 		{"/x", "no colon", "allow", `-header "no colon" is invalid`},
 		{"admin", "", "allow", `-path "admin" is invalid`},
 	} {
-		request := checkedRequest{method: "get", target: tt.target}
+		request := checkedRequest{method: "GET", target: tt.target}
 		if tt.header != "" {
 			request.headers = []string{tt.header}
 		}
@@ -55,8 +55,26 @@ func TestCheckedRequestWithSharedTrustDomain(t *testing.T) {
 		{SourcePeer: "north", SourceName: "web", DestinationName: "db", Action: "allow"}, {SourcePeer: "south", SourceName: "web", DestinationName: "db", Action: "deny"},
 	}
 	connection := wire.IntentionDecision{DefaultPolicy: "allow", TrustDomains: map[string]string{"north": "td", "south": "td"}}
-	allowed, rule, err := checkedRequest{method: "get", target: "/"}.evaluate(intentions, intentions[0].Source(), match.Normalization{}, connection)
+	allowed, rule, err := checkedRequest{method: "GET", target: "/"}.evaluate(intentions, intentions[0].Source(), match.Normalization{}, connection)
 	if allowed || err != nil || !strings.Contains(rule, "south") {
 		t.Errorf("allowed is %t, %s: %v", allowed, rule, err)
+	}
+}
+
+func TestCheckedRequestNamesTheNextIntention(t *testing.T) {
+	intentions := []*wire.Intention{
+		{SourceName: "web", DestinationName: "db", Permissions: []*api.IntentionPermission{{Action: "allow", HTTP: &api.IntentionHTTPPermission{Methods: []string{"POST"}}}}},
+		{SourceName: "*", DestinationName: "*", Action: "deny"},
+	}
+	const denied = "false by the intention web => db (permissions), whose permissions do not match: the next intention * => * (deny) decides"
+	for method, want := range map[string]string{
+		"POST": "true by the intention web => db (permissions), permission 1 of 1",
+		"GET":  denied,
+		"Post": denied + "; a permission that allows POST does not allow Post",
+	} {
+		allowed, rule, err := checkedRequest{method: method, target: "/"}.evaluate(intentions, intentions[0].Source(), match.Normalization{}, wire.IntentionDecision{DefaultPolicy: "allow"})
+		if got := fmt.Sprint(allowed, " ", rule); got != want || err != nil {
+			t.Errorf("%s: %s (%v), want %s", method, got, err, want)
+		}
 	}
 }

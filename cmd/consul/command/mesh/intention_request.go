@@ -81,7 +81,7 @@ func (c checkedRequest) evaluate(list []*wire.Intention, source wire.IntentionSo
 	if err = errors.Join(err, n.Headers(h)); err != nil {
 		return false, "by request normalization: " + err.Error(), nil //nolint:nilerr // the rejection is the answer
 	}
-	r := &match.Request{Method: strings.ToUpper(c.method), Path: path, Header: h}
+	r := &match.Request{Method: c.method, Path: path, Header: h}
 	h[":method"], h[":path"], h[":authority"] = []string{r.Method}, []string{path}, h["Host"]
 	if hasQuery {
 		h[":path"][0] += "?" + query
@@ -97,6 +97,9 @@ func (c checkedRequest) evaluate(list []*wire.Intention, source wire.IntentionSo
 	text := requestRuleText(policy.Decide(source), v, policy.SkippedForHeaders(source, r, v))
 	if path != raw {
 		text += "; the normalized path is " + path
+	}
+	if upper := strings.ToUpper(c.method); upper != c.method {
+		text += "; a permission that allows " + upper + " does not allow " + c.method
 	}
 	return v.Allowed, text, nil
 }
@@ -121,12 +124,18 @@ func requestRuleText(d mesh.Decision, v mesh.Verdict, skipped []int) string {
 	}
 	text := "by the intention " + d.By.String()
 	switch {
-	case v.DotSegment:
-		text += ": the path hides a dot segment"
+	case v.Next != nil:
+		text += ", whose permissions do not match: the next intention " + v.Next.String() + " decides"
+		if v.Permission > 0 {
+			text += fmt.Sprintf(", permission %d of %d", v.Permission, len(v.Next.Permissions))
+		}
 	case v.ByDefault:
 		text += ", whose permissions do not match: the default policy decides"
 	case v.Permission > 0:
 		text += fmt.Sprintf(", permission %d of %d", v.Permission, len(d.By.Permissions))
+	}
+	if v.DotSegment {
+		text += ": the path hides a dot segment"
 	}
 	if v.MissingJWT {
 		text += ": it requires a JWT"

@@ -1,0 +1,66 @@
+package migration
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// reportUnmatched lists the callers whose requests were allowed by default if they matched no permission, and can now be denied.
+func reportUnmatched(c *cluster, all []*wire.Intention) {
+	destinations := map[string]bool{}
+	for _, in := range all {
+		if mesh.FallsThrough(in) {
+			destinations[in.DestinationName] = true
+		}
+	}
+	for _, destination := range sorted(destinations) {
+		for _, rule := range mesh.NewPolicy(mesh.Matching(all, wire.IntentionSource{}, destination), mesh.Settings{}).Rules {
+			next := rule.Fallback()
+			if next == nil {
+				continue
+			}
+			subject := fmt.Sprintf("requests that match no permission: %s => %s", rule.From, destination)
+			advice := fmt.Sprintf(`to keep allowing them, end the permissions of %s with an allow for PathPrefix = "/"`, rule.Intention)
+			if next.Action == api.IntentionActionDeny && !slices.ContainsFunc(rule.Steps, func(s mesh.Step) bool { return s.Allow }) {
+				c.add(Blocks, subject, fmt.Sprintf("no permission allows a request, so %s will deny all of them", next), advice)
+			} else {
+				c.warn(subject, fmt.Sprintf("the default policy allowed them. Now %s applies first, and can deny them", next), advice)
+			}
+		}
+	}
+}
+
+// reportSpellings lists the permissions whose methods, hosts or regular expressions match other requests than before.
+func reportSpellings(c *cluster, all []*wire.Intention) {
+	wider := map[string]bool{}
+	for _, in := range all {
+		for i, p := range in.Permissions {
+			if err := match.CheckPermissionCharacters(p); err != nil {
+				c.warn(fmt.Sprintf("permission %d of the intention %s: %v", i+1, in, err),
+					"it is kept, and decides ASCII values as before. For other values, it can deny more or allow less", "correct the permission")
+			}
+			if p != nil && p.HTTP != nil && matchesMoreSpellings(p) {
+				wider[in.DestinationName] = true
+			}
+		}
+	}
+	if len(wider) > 0 {
+		c.add(Differs, "intentions that restrict by method, host or regular expression: "+some(sorted(wider)),
+			"they also match the method in any case, the host in any case and with a port or a trailing dot, and variants that ^ and $ excluded", "")
+	}
+}
+
+func matchesMoreSpellings(p *api.IntentionPermission) bool {
+	restricts := p.Action != api.IntentionActionAllow || p.JWT != nil
+	return restricts && (len(p.HTTP.Methods) > 0 || p.HTTP.PathRegex != "") ||
+		slices.ContainsFunc(p.HTTP.Header, func(h api.IntentionHTTPHeaderPermission) bool {
+			return (restricts || h.Invert) && (h.Regex != "" || slices.Contains([]string{"host", ":authority", ":method"}, strings.ToLower(h.Name)))
+		})
+}
