@@ -120,6 +120,7 @@ type intentionCase struct {
 	route        string
 	gateway      string // the data plane of the mesh gateway, if the route has one
 	method, path string
+	host         string
 	spelling     string // of the path
 	headers      []meshHeader
 	token        *jwtSample
@@ -127,7 +128,7 @@ type intentionCase struct {
 }
 
 func (c *intentionCase) String() string {
-	text := fmt.Sprintf("%q => %s (%s, %s), %s %s: %s %s %q", c.from.meshService, c.to.name, c.to.protocol, c.to.proxy, c.gateway, c.route, c.method, c.path, c.headers)
+	text := fmt.Sprintf("%q => %s (%s, %s), %s %s: %s %s %s %q", c.from.meshService, c.to.name, c.to.protocol, c.to.proxy, c.gateway, c.route, c.method, c.host, c.path, c.headers)
 	if c.token != nil {
 		text += ", JWT: " + c.token.name
 	}
@@ -146,8 +147,14 @@ func (c *intentionCase) regular() bool {
 		// A mesh gateway passes the SNI for peers on unchanged, and a terminating gateway does not know it.
 		return c.from.forgery == "" && (c.to.proxy != terminatingGateway || c.route != exportedName)
 	}
+	if c.oddMethod() && c.route == exportedName {
+		return false // the mesh gateway may forward it over HTTP/1.1, where Envoy rejects it
+	}
 	return c.from.forgery == "" && (c.from.peer != "") == (c.route == exportedName)
 }
+
+// oddMethod reports whether the method is not in upper case. Envoy accepts that only over HTTP/2.
+func (c *intentionCase) oddMethod() bool { return c.method != strings.ToUpper(c.method) }
 
 // intentionGenerator generates one configuration and its cases. They use few names and paths, so that most rules match something.
 type intentionGenerator struct {
@@ -230,14 +237,16 @@ func (g *intentionGenerator) requirement(provider string) *api.IntentionJWTRequi
 
 func (g *intentionGenerator) permission() *api.IntentionPermission {
 	p := &api.IntentionPermission{Action: g.action(), HTTP: &api.IntentionHTTPPermission{}}
-	kind := g.IntN(6)
+	kind := g.IntN(10)
 	switch kind {
-	case 0:
+	case 0, 7:
 		p.HTTP.PathExact = oneOf(g, g.paths...)
 	case 1, 2:
 		p.HTTP.PathPrefix = oneOf(g, append([]string{"/", "/admin/"}, g.paths...)...)
 	case 3:
 		p.HTTP.PathRegex = oneOf(g, "/admin(/.*)?", "/[a-z]+", `.*\.json|/admin`, "/.*/a")
+	case 8, 9:
+		p.HTTP.PathRegex = oneOf(g, "^/admin(/a)?$", `\A/admin(/|$).*`, `^/admin$|^/admin/a\z`)
 	}
 	if kind == 4 || g.percent(15) {
 		p.HTTP.Methods = oneOf(g, []string{"GET"}, []string{"POST", "PUT"}, []string{"DELETE", "GET", "PUT"})
@@ -246,6 +255,9 @@ func (g *intentionGenerator) permission() *api.IntentionPermission {
 		for range oneOf(g, 1, 1, 1, 2) {
 			p.HTTP.Header = append(p.HTTP.Header, g.headerRule())
 		}
+	}
+	if kind == 6 {
+		p.HTTP.Header = append(p.HTTP.Header, g.hostRule())
 	}
 	if g.percent(20) {
 		p.JWT = g.requirement(oneOf(g, "okta", "okta", "auth0"))
@@ -257,10 +269,30 @@ func (g *intentionGenerator) headerRule() api.IntentionHTTPHeaderPermission {
 	rule := oneOf(g, []api.IntentionHTTPHeaderPermission{
 		{Present: true}, {Exact: "admin"}, {Exact: "guest"}, {Exact: "ADMIN", IgnoreCase: true}, {Prefix: "adm"}, {Suffix: "min"},
 		{Contains: "dmi"}, {Contains: "UES", IgnoreCase: true}, {Regex: "admin|root"}, {Regex: "g.*t"},
+		{Regex: "^(admin|root)$"}, {Regex: `^admin$|\Aroot\z`}, {Regex: "^m(ü|ö)ller$"}, {Regex: "m.ller"}, {Regex: "m[^a-z]{2}ller"},
+		{Exact: "müller"}, {Exact: "Müller", IgnoreCase: true}, {Contains: "ÜLL", IgnoreCase: true},
 	}...)
 	rule.Name, rule.Invert = oneOf(g, "x-role", "x-role", "X-Role", "x_user"), g.percent(25)
 	return rule
 }
+
+func (g *intentionGenerator) hostRule() api.IntentionHTTPHeaderPermission {
+	rule := oneOf(g, []api.IntentionHTTPHeaderPermission{
+		{Exact: "admin.example"}, {Exact: "admin.example"}, {Exact: "ADMIN.example", IgnoreCase: true}, {Exact: "admin.example:8080"},
+		{Prefix: "admin."}, {Suffix: ".example"}, {Contains: "min.ex"}, {Regex: `^(admin|www)\.example$`}, {Regex: `[a-z]+\.example:\d+`},
+	}...)
+	rule.Name, rule.Invert = oneOf(g, "Host", "host", ":authority"), g.percent(25)
+	return rule
+}
+
+var (
+	requestMethods = []string{"GET", "GET", "GET", "POST", "POST", "PUT", "DELETE", "get", "Post", "pUT"}
+	requestHosts   = []string{
+		"admin.example", "admin.example", "ADMIN.Example", "admin.example.", "admin.example:8080", "Admin.example.:8080", "admin.example:9090",
+		"www.example", "admin.example.org", "mesh",
+	}
+	headerValues = []string{"admin", "admin", "Admin", "guest", "root", "guest, admin", "root, guest", "müller", "MÜLLER", "guest, müller", "m\xfcller"}
+)
 
 // pathSpellings lists other ways to write one character of a path.
 var pathSpellings = []struct{ name, old, replacement string }{
@@ -278,7 +310,7 @@ var pathSpellings = []struct{ name, old, replacement string }{
 }
 
 func (g *intentionGenerator) request(planes []string) *intentionCase {
-	c := &intentionCase{from: meshCaller{meshService: g.service()}, to: oneOf(g, meshDestinations...), method: oneOf(g, "GET", "GET", "POST", "PUT", "DELETE")}
+	c := &intentionCase{from: meshCaller{meshService: g.service()}, to: oneOf(g, meshDestinations...), method: oneOf(g, requestMethods...), host: oneOf(g, requestHosts...)}
 	if victim := g.service(); c.from.peer != "" && victim.peer != c.from.peer && g.percent(20) {
 		c.from.forgery, c.from.victim = oneOf(g, secondURI, uriAsDNSName, xfccInDNSName, xfccInSubject, gatewayURI, foreignURI), victim
 		if c.from.forgery == gatewayURI {
@@ -299,8 +331,12 @@ func (g *intentionGenerator) request(planes []string) *intentionCase {
 		c.gateway = planes[gateway%len(planes)]
 	}
 	g.spell(c)
+	values := headerValues
+	if !*repeatHeaders { // such an Envoy also matches characters instead of bytes
+		values = slices.DeleteFunc(slices.Clone(values), func(value string) bool { return latin1(value) != value })
+	}
 	for range oneOf(g, 0, 1, 1, 2, 2, 3) {
-		c.headers = append(c.headers, meshHeader{oneOf(g, "X-Role", "x-role", "x-role", "x_user"), oneOf(g, "admin", "admin", "Admin", "guest", "root", "guest, admin")})
+		c.headers = append(c.headers, meshHeader{oneOf(g, "X-Role", "x-role", "x-role", "x_user"), oneOf(g, values...)})
 	}
 	if !*repeatHeaders {
 		slices.SortStableFunc(c.headers, func(a, b meshHeader) int { return strings.Compare(strings.ToLower(a.name), strings.ToLower(b.name)) })
@@ -311,6 +347,8 @@ func (g *intentionGenerator) request(planes []string) *intentionCase {
 	}
 	return c
 }
+
+const finalParameter = "final parameter"
 
 // spell chooses the path of a request, and how it is written.
 func (g *intentionGenerator) spell(c *intentionCase) {
@@ -326,6 +364,9 @@ func (g *intentionGenerator) spell(c *intentionCase) {
 			at := oneOf(g, places...)
 			c.path, c.spelling = c.path[:at]+s.replacement+c.path[at+1:], s.name
 		}
+	}
+	if c.spelling == "plain" && g.percent(25) {
+		c.path, c.spelling = c.path+";v=1", finalParameter
 	}
 	if g.percent(15) {
 		c.path += oneOf(g, "?next=/admin", "?a=/../b//c%2F.json")

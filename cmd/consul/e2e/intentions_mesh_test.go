@@ -25,6 +25,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/hashicorp/consul/api"
+	"golang.org/x/net/http2"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
@@ -257,12 +258,13 @@ type meshCall struct {
 	port   int
 	config *tls.Config
 	text   string
+	http2  bool // with prior knowledge
 }
 
 // prepare returns the call for a case, to the destination's copy on a data plane.
 func (m *intentionMesh) prepare(c *intentionCase, plane string) meshCall {
 	service := c.to.on(plane)
-	call := meshCall{port: cmp.Or(m.gateways[c.gateway], m.listeners[service])}
+	call := meshCall{port: cmp.Or(m.gateways[c.gateway], m.listeners[service]), http2: c.oddMethod() && c.to.protocol != "tcp"}
 	cert := m.certificate(c.from)
 	call.config = &tls.Config{
 		ServerName: service + ".default.dc1.internal." + m.domain, InsecureSkipVerify: true, CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP256},
@@ -274,7 +276,7 @@ func (m *intentionMesh) prepare(c *intentionCase, plane string) meshCall {
 			call.config.ServerName = service + ".default.default." + c.from.peer + ".external." + m.domain
 		}
 	}
-	lines := []string{c.method + " " + c.path + " HTTP/1.1", "Host: mesh"}
+	lines := []string{c.method + " " + c.path + " HTTP/1.1", "Host: " + c.host}
 	for _, h := range c.headers {
 		lines = append(lines, h.name+": "+h.value)
 	}
@@ -310,12 +312,28 @@ func (c meshCall) send() meshReply {
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(agenttest.Patience))
-	_, _ = io.WriteString(conn, c.text) // reading reports a failure
-	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	resp, err := c.roundTrip(conn)
 	if err != nil {
 		return meshReply{body: err.Error()}
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(resp.Body)
 	return meshReply{resp.StatusCode, string(body), conn.ConnectionState().Version}
+}
+
+func (c meshCall) roundTrip(conn net.Conn) (*http.Response, error) {
+	if !c.http2 {
+		_, _ = io.WriteString(conn, c.text) // reading reports a failure
+		return http.ReadResponse(bufio.NewReader(conn), nil)
+	}
+	r, err := http.ReadRequest(bufio.NewReader(strings.NewReader(c.text)))
+	if err != nil {
+		return nil, err
+	}
+	client, err := new(http2.Transport).NewClientConn(conn)
+	if err != nil {
+		return nil, err
+	}
+	r.URL, r.RequestURI = &url.URL{Scheme: "https", Host: r.Host, Opaque: "//" + r.Host + r.RequestURI}, "" // keeps the target as it is
+	return client.RoundTrip(r)
 }

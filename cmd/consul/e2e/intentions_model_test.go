@@ -34,18 +34,32 @@ func (v modelVerdict) because(allow bool, why ...string) modelVerdict {
 	return v
 }
 
-// intention returns the intention that applies, or nil. An exact destination takes precedence, and then an exact source.
-func (m *intentionConfig) intention(from meshService, to string) (*api.ServiceIntentionsConfigEntry, *api.SourceIntention) {
+// modelIntention is a source in its entry.
+type modelIntention struct {
+	entry  *api.ServiceIntentionsConfigEntry
+	source *api.SourceIntention
+}
+
+// matching returns the intentions that match. An exact destination takes precedence, and then an exact source.
+func (m *intentionConfig) matching(from meshService, to string) (all []modelIntention) {
 	for _, destination := range []string{to, "*"} {
 		for _, name := range []string{from.name, "*"} {
 			if entry := m.Entries[destination]; entry != nil {
 				for _, source := range entry.Sources {
 					if source.Name == name && source.Peer == from.peer {
-						return entry, source
+						all = append(all, modelIntention{entry, source})
 					}
 				}
 			}
 		}
+	}
+	return all
+}
+
+// intention returns the intention that applies, or nil.
+func (m *intentionConfig) intention(from meshService, to string) (*api.ServiceIntentionsConfigEntry, *api.SourceIntention) {
+	if all := m.matching(from, to); len(all) > 0 {
+		return all[0].entry, all[0].source
 	}
 	return nil, nil
 }
@@ -75,10 +89,17 @@ func (m *intentionConfig) decide(c *intentionCase) modelVerdict {
 			return v.because(false, rejectedHeader)
 		}
 	}
-	entry, source := m.intention(c.from.meshService, c.to.name)
-	if source == nil {
+	path, _, _ := strings.Cut(v.path, "?")
+	r := modelRequest{c.method, c.host, path, headers, !m.Normalization.InsecureDisablePathNormalization}
+	return m.decideBy(m.matching(c.from.meshService, c.to.name), r, token, v)
+}
+
+// decideBy returns the decision of the matching intentions about a normalized request.
+func (m *intentionConfig) decideBy(matching []modelIntention, r modelRequest, token *jwtSample, v modelVerdict) modelVerdict {
+	if len(matching) == 0 {
 		return v.because(m.DefaultAllow, "no intention")
 	}
+	entry, source := matching[0].entry, matching[0].source
 	v.why = []string{wildcardOr(source.Name, "source") + " => " + wildcardOr(entry.Name, "destination")}
 	if entry.JWT != nil {
 		if v.why = append(v.why, "JWT of the entry"); !token.satisfies(entry.JWT) {
@@ -88,9 +109,7 @@ func (m *intentionConfig) decide(c *intentionCase) modelVerdict {
 	if len(source.Permissions) == 0 {
 		return v.because(source.Action == api.IntentionActionAllow, "L4")
 	}
-	path, _, _ := strings.Cut(v.path, "?")
-	r := modelRequest{c.method, path, headers, !m.Normalization.InsecureDisablePathNormalization}
-	if loose := loosely(path); r.normalized && loose != withoutDotSegments(loose) && slices.ContainsFunc(source.Permissions, hasPathRule) {
+	if loose := loosely(r.path); r.normalized && loose != withoutDotSegments(loose) && slices.ContainsFunc(source.Permissions, hasPathRule) {
 		return v.because(false, "hidden dot segment")
 	}
 	for _, p := range source.Permissions {
@@ -98,6 +117,9 @@ func (m *intentionConfig) decide(c *intentionCase) modelVerdict {
 		if r.matches(p, grants) {
 			return v.because(grants, permissionFeatures(p)...)
 		}
+	}
+	if m.DefaultAllow && len(matching) > 1 {
+		return v.because(m.decideBy(matching[1:], r, token, v).allow, "next intention")
 	}
 	return v.because(m.DefaultAllow, "no permission")
 }
@@ -188,9 +210,9 @@ func matchesWhole(pattern, text string) bool {
 
 // modelRequest is a request after normalization.
 type modelRequest struct {
-	method, path string
-	headers      []meshHeader
-	normalized   bool // path normalization is enabled
+	method, host, path string
+	headers            []meshHeader
+	normalized         bool // path normalization is enabled
 }
 
 // matches reports whether a permission applies to the request. A permission that would grant access needs the exact spelling. One that
@@ -204,20 +226,13 @@ func (r modelRequest) matches(p *api.IntentionPermission, grants bool) bool {
 	if !pathMatches(strings.Clone) && (grants || !r.normalized || !pathMatches(loosely)) {
 		return false
 	}
-	if len(h.Methods) > 0 && !slices.Contains(h.Methods, r.method) {
+	if len(h.Methods) > 0 && !slices.Contains(h.Methods, r.method) && (grants || !slices.Contains(h.Methods, strings.ToUpper(r.method))) {
 		return false
 	}
 	for _, rule := range h.Header {
-		var values []string
-		for _, header := range r.headers {
-			if strings.EqualFold(header.name, rule.Name) {
-				values = append(values, header.value)
-				if grants == rule.Invert { // a matching value counts against the caller, so it is also looked for in a list
-					values = append(values, strings.Split(header.value, ", ")...)
-				}
-			}
-		}
-		matched := slices.ContainsFunc(values, func(value string) bool { return valueMatches(rule, value) }) != rule.Invert
+		against := grants == rule.Invert // a matching value counts against the caller
+		values := r.values(rule, against)
+		matched := slices.ContainsFunc(values, func(value string) bool { return valueMatches(rule, value, against) }) != rule.Invert
 		if len(values) == 0 && !rule.Present { // omitting a header never helps the caller
 			matched = rule.Invert && p.Action == api.IntentionActionDeny
 		}
@@ -228,13 +243,41 @@ func (r modelRequest) matches(p *api.IntentionPermission, grants bool) bool {
 	return true
 }
 
-func valueMatches(rule api.IntentionHTTPHeaderPermission, value string) bool {
+func isHostRule(rule api.IntentionHTTPHeaderPermission) bool {
+	return strings.EqualFold(rule.Name, "Host") || rule.Name == ":authority"
+}
+
+// values returns the values of a rule's header. If a match counts against the caller, they include the other ways to read them.
+func (r modelRequest) values(rule api.IntentionHTTPHeaderPermission, against bool) (values []string) {
+	if isHostRule(rule) {
+		if values = []string{r.host}; against {
+			name, port, _ := strings.Cut(strings.ToLower(r.host), ":")
+			name = strings.TrimSuffix(name, ".")
+			values = append(values, name, strings.TrimSuffix(name+":"+port, ":"))
+		}
+	}
+	for _, header := range r.headers {
+		if strings.EqualFold(header.name, rule.Name) {
+			if values = append(values, header.value); against {
+				values = append(values, strings.Split(header.value, ", ")...)
+			}
+		}
+	}
+	return values
+}
+
+var upperASCII = regexp.MustCompile(`[A-Z]`)
+
+// valueMatches compares bytes. If a match counts against the caller, it also compares characters.
+func valueMatches(rule api.IntentionHTTPHeaderPermission, value string, against bool) bool {
 	if rule.Present || rule.Regex != "" {
-		return rule.Present || matchesWhole(rule.Regex, value)
+		return rule.Present || matchesWhole(latin1(rule.Regex), latin1(value)) || against && matchesWhole(rule.Regex, value)
 	}
 	wanted := cmp.Or(rule.Exact, rule.Prefix, rule.Suffix, rule.Contains)
-	if rule.IgnoreCase {
+	if rule.IgnoreCase && against {
 		value, wanted = strings.ToLower(value), strings.ToLower(wanted)
+	} else if rule.IgnoreCase {
+		value, wanted = upperASCII.ReplaceAllStringFunc(value, strings.ToLower), upperASCII.ReplaceAllStringFunc(wanted, strings.ToLower)
 	}
 	switch {
 	case rule.Prefix != "":
@@ -271,10 +314,15 @@ func (s *jwtSample) hasClaim(wanted *api.IntentionJWTClaimVerification) bool {
 func permissionFeatures(p *api.IntentionPermission) (features []string) {
 	for feature, has := range map[string]bool{
 		"PathExact": p.HTTP.PathExact != "", "PathPrefix": p.HTTP.PathPrefix != "", "PathRegex": p.HTTP.PathRegex != "",
-		"Methods": len(p.HTTP.Methods) > 0, "Header": len(p.HTTP.Header) > 0, "JWT of a permission": p.JWT != nil,
+		"anchor": strings.ContainsAny(p.HTTP.PathRegex, "^$"), "Methods": len(p.HTTP.Methods) > 0, "Header": len(p.HTTP.Header) > 0, "JWT of a permission": p.JWT != nil,
 	} {
 		if has {
 			features = append(features, feature)
+		}
+	}
+	for _, rule := range p.HTTP.Header {
+		if isHostRule(rule) {
+			features = append(features, "Host")
 		}
 	}
 	slices.Sort(features)

@@ -23,7 +23,7 @@ var (
 	intentionsSeed   = flag.Uint64("intentions-seed", 1, "the random seed of TestIntentionsAgree; 0: a new one")
 	intentionsRounds = flag.Int("intentions-rounds", 0, "the configurations of TestIntentionsAgree for each default policy; 0: 12 with -envoy, else 4")
 	intentionsCases  = flag.Int("intentions-cases", 250, "the requests of TestIntentionsAgree for each configuration")
-	repeatHeaders    = flag.Bool("intentions-repeat-headers", true, "let TestIntentionsAgree repeat headers; an Envoy with CVE-2026-26308 joins them")
+	repeatHeaders    = flag.Bool("intentions-repeat-headers", true, "let TestIntentionsAgree send repeated and non-ASCII headers, which need a patched Envoy")
 )
 
 const (
@@ -107,7 +107,7 @@ func (m *intentionMesh) apply(config *intentionConfig, round int) {
 // awaitMarkers waits until a destination allows the first probe and denies the second, and is reachable on each route.
 func (m *intentionMesh) awaitMarkers(plane string, d *meshDestination, probes []string, version uint16) {
 	probe := func(from meshService, route, gateway string, want func(meshReply) bool) {
-		c := &intentionCase{from: meshCaller{meshService: from}, to: d, route: route, gateway: gateway, method: "GET", path: "/", token: jwtSamples[0]}
+		c := &intentionCase{from: meshCaller{meshService: from}, to: d, route: route, gateway: gateway, method: "GET", host: "mesh", path: "/", token: jwtSamples[0]}
 		// The deadline is shorter than Await's timeout, so that the failure message names the case.
 		call, deadline := m.prepare(c, plane), time.Now().Add(agenttest.Patience*9/10)
 		m.agent.Await("configure the proxies", func() bool {
@@ -212,7 +212,7 @@ func (m *intentionMesh) compareChecks(cases []*intentionCase, report *intentionR
 			bare.headers = nil
 		}
 		want = report.config.decide(&bare)
-		args := []string{"intention", "check", "-path", c.path, "-method", c.method}
+		args := []string{"intention", "check", "-path", c.path, "-method", c.method, "-header", "Host: " + c.host}
 		for _, h := range bare.headers {
 			args = append(args, "-header", h.name+": "+h.value)
 		}
@@ -257,6 +257,12 @@ func (r *intentionReport) cover(c *intentionCase, v modelVerdict) {
 	}
 	if slices.Contains(v.why, "Header") && len(c.headers) > 1 {
 		features = append(features, "several headers")
+	}
+	if slices.Contains(v.why, "Header") && slices.ContainsFunc(c.headers, func(h meshHeader) bool { return latin1(h.value) != h.value }) {
+		features = append(features, "non-ASCII header")
+	}
+	if slices.Contains(v.why, "Methods") && c.oddMethod() || slices.Contains(v.why, "Host") && c.host != "admin.example" {
+		features = append(features, "respelled method or host")
 	}
 	for _, feature := range features {
 		r.count(feature, v.allow)
@@ -309,9 +315,13 @@ func (r *intentionReport) finish() {
 		"PathExact", "PathPrefix", "PathRegex", "Methods", "Header", "several headers", "plain path",
 		"JWT of the entry", "JWT of a permission", "JWT with scalar claims", "JWT with list claims",
 		"forged certificate", "irregular route", "own XFCC header", "awkward name",
+		"next intention", "anchor", "Host", "respelled method or host", finalParameter + " path",
 	}
 	for _, s := range pathSpellings {
 		features = append(features, s.name+" path")
+	}
+	if *repeatHeaders {
+		features = append(features, "non-ASCII header")
 	}
 	if *agenttest.Envoy != "" {
 		features = append(features, customSidecar)
