@@ -23,7 +23,8 @@ func TestEnvoyRejectsStoredValues(t *testing.T) {
 		for _, text := range []string{
 			`{"Kind": "ingress-gateway", "Name": "ingress", "Listeners": [{"Port": 8080, "Protocol": "http", "Services": [{"Name": "batch"}, {"Name": "shop"}]}]}`,
 			`{"Kind": "service-router", "Name": "batch", "Routes": [{"Destination": {"ResponseHeaders": {"Set": {"a": "%GRPC_STATUS(CAMEL)%"}}}}]}`,
-			`{"Kind": "service-intentions", "Name": "batch", "Sources": [{"Name": "web", "Permissions": [{"Action": "deny", "HTTP": {"PathRegex": "\\p{Cn}"}}]}]}`,
+			`{"Kind": "service-intentions", "Name": "batch", "Sources": [{"Name": "web", "Permissions": [
+				{"Action": "deny", "HTTP": {"PathRegex": "\\p{Cn}"}}, {"Action": "allow", "HTTP": {"PathPrefix": "/"}}]}]}`,
 			`{"Kind": "http-route", "Name": "shared", "Parents": [{"Name": "edge"}], "Rules": [
 				{"Matches": [{"Path": {"Match": "prefix", "Value": "/a"}}], "Services": [{"Name": "batch"}]}, {"Services": [{"Name": "shop"}]}]}`,
 		} {
