@@ -56,8 +56,8 @@ func (c *rechecking) serve(s tokenServer, d time.Duration) {
 	time.Sleep(d)
 }
 
-func (c *rechecking) mayWrite(secret, service string) bool {
-	return c.Rights(acl.Token(secret)).Allows(acl.ServiceWrite(service))
+func (c *rechecking) mayWriteWeb(secret string) bool {
+	return c.Rights(acl.Token(secret)).Allows(acl.ServiceWrite("web"))
 }
 
 func TestRevokedIdleTokenFailsInOutage(t *testing.T) {
@@ -69,13 +69,13 @@ func TestRevokedIdleTokenFailsInOutage(t *testing.T) {
 		for _, policy := range []string{"extend-cache", "async-cache"} {
 			synctest.Test(t, func(t *testing.T) {
 				c := newRechecking(t, policy, nil)
-				if !c.mayWrite("revoked", "web") || !c.mayWrite("valid", "web") {
+				if !c.mayWriteWeb("revoked") || !c.mayWriteWeb("valid") {
 					t.Fatal("a new token does not work")
 				}
 				c.serve(allValid, time.Hour)
 				c.serve(before, recheckTTL+fresh)
 				c.serve(allDown, time.Hour)
-				if revoked, valid := c.mayWrite("revoked", "web"), c.mayWrite("valid", "web"); revoked || !valid {
+				if revoked, valid := c.mayWriteWeb("revoked"), c.mayWriteWeb("valid"); revoked || !valid {
 					t.Errorf("%s, %s: the revoked token works: %t; the valid one: %t", name, policy, revoked, valid)
 				}
 			})
@@ -90,12 +90,12 @@ func TestValidIdleTokenSurvivesOutages(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newRechecking(t, "extend-cache", nil)
-			c.mayWrite("valid", "web")
+			c.mayWriteWeb("valid")
 			c.serve(before, time.Hour)
 			c.serve(allValid, 0) // too briefly for a recheck
-			c.mayWrite("other", "web")
+			c.mayWriteWeb("other")
 			c.serve(allDown, time.Hour)
-			if !c.mayWrite("valid", "web") {
+			if !c.mayWriteWeb("valid") {
 				t.Errorf("%s: the token is rejected", name)
 			}
 		})
@@ -109,12 +109,12 @@ func TestCachedTokenFollowsInheritedPolicy(t *testing.T) {
 		unlisted := func() bool { return c.Rights(acl.Token("s")).Allows(acl.KeyWrite("k")) }
 		for _, s := range []defaults.Settings{{}, {ACLs: true}, {ACLs: true, DenyRequests: true}, {ACLs: true}} {
 			inherited.Publish(s)
-			if unlisted() == s.DenyRequests || !c.mayWrite("s", "web") {
+			if unlisted() == s.DenyRequests || !c.mayWriteWeb("s") {
 				t.Errorf("%+v: wrong permissions", s)
 			}
 		}
 		inherited.Publish(defaults.Settings{ACLs: true, DenyRequests: true, ACLPending: true})
-		if unlisted() || !c.mayWrite("s", "web") {
+		if unlisted() || !c.mayWriteWeb("s") {
 			t.Error("wrong permissions while the policy is unknown")
 		}
 		time.AfterFunc(patience, func() { inherited.Publish(defaults.Settings{ACLs: true}) })

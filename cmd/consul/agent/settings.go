@@ -88,14 +88,12 @@ func settings(rt *config.Runtime, nodeID string) supervisor.Config {
 			DockerHost:         os.Getenv("DOCKER_HOST"),
 		},
 		ConfigEntries: rt.BootstrapEntries,
-
 		Introductions: introductions(rt),
 		Federation: messages.FederationConfig{
 			ThroughGateways: rt.Connect.ThroughGateways, PrimaryGateways: discover.Agents(rt.PrimaryGateways), Interval: rt.PrimaryGatewaysInterval,
 		},
 
-		ACL: rt.ACL.ACLConfig,
-
+		ACL:       rt.ACL.ACLConfig,
 		Inherited: rt.Inherited(),
 
 		Connect: connect(rt.Connect),

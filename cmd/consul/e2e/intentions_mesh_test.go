@@ -330,7 +330,7 @@ func (c meshCall) roundTrip(conn net.Conn) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	client, err := new(http2.Transport).NewClientConn(conn)
+	client, err := new(http2.Transport).NewClientConn(conn) //nolint:staticcheck // its successor cannot take an open connection
 	if err != nil {
 		return nil, err
 	}
