@@ -10,7 +10,8 @@ import (
 // loopback addresses. Gossip packets are sent from the first. defaults holds the source addresses of the default routes.
 //
 // An advertised address that the host lacks belongs to a NAT, or is assigned later, like a floating IP. Only the wildcard covers both
-// cases, so Listen returns nil if the host has no public address.
+// cases, so Listen returns nil if the host has no public address. Otherwise it takes only a public address for a NAT's, because a private
+// one may belong to a VPN that is not up yet.
 func Listen(locals []Local, defaults []netip.Addr, advertised ...netip.Addr) ([]netip.Addr, error) {
 	var first []Local
 	for _, a := range advertised {
@@ -22,9 +23,9 @@ func Listen(locals []Local, defaults []netip.Addr, advertised ...netip.Addr) ([]
 			return nil, nil
 		}
 		target, ok := natTarget(locals, defaults, a)
-		if !ok {
-			return nil, fmt.Errorf("this host has neither the advertised address %s nor a private network, and the cluster ports do not open on "+
-				`a public address by default; wait until the network is up, or protect them with a firewall and add bind_addr = "0.0.0.0"`, a)
+		if !ok || !IsPublic(a) {
+			return nil, fmt.Errorf("this host does not have the advertised address %s, and the cluster ports do not open on all addresses because "+
+				`one is public; start the agent once that network is up, or protect the ports with a firewall and add bind_addr = "0.0.0.0"`, a)
 		}
 		first = append(first, target)
 	}

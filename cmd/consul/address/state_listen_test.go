@@ -8,7 +8,7 @@ import (
 )
 
 func TestListen(t *testing.T) {
-	const wildcard, rejected = "[]", "this host has neither"
+	const wildcard, rejected = "[]", "this host does not have"
 	for name, tt := range map[string]struct{ host, advertised, want string }{
 		"private":          {eth, "192.168.1.20", "[192.168.1.20 127.0.0.1]"},
 		"public":           {public + eth + "eth0=2001:db8::20/64", "192.168.1.20", "[192.168.1.20 127.0.0.1]"},
@@ -18,6 +18,7 @@ func TestListen(t *testing.T) {
 		"loopback":         {public, "127.0.0.2", "[127.0.0.2 127.0.0.1]"},
 		"nat":              {public + docker + eth + second, "198.51.100.7", "[10.0.0.5 127.0.0.1 172.17.0.1 192.168.1.20]"},
 		"nat_or_floating":  {eth, "192.168.1.99", wildcard},
+		"vpn_down":         {public + eth, "10.8.0.2", rejected},
 		"network_down":     {public + docker, "10.8.0.2", rejected},
 	} {
 		var advertised []netip.Addr
