@@ -98,7 +98,7 @@ type Config struct {
 	ValidateKeys bool
 	// Defaults holds the ACL and intention defaults in effect. nil: ACLs are off, and intentions allow by default.
 	Defaults *defaults.Current
-	// EnableDebug serves /debug/pprof/ also without access control.
+	// EnableDebug serves /debug/pprof/ even if ACLs do not deny by default.
 	EnableDebug bool
 
 	// LogText and LogJSON append a formatted log entry, without a newline. Required.

@@ -23,7 +23,7 @@ var (
 	crossOrigin = http.NewCrossOriginProtection()
 
 	// privateZones cannot be registered in the public DNS.
-	privateZones = []string{"localhost", "local", "localdomain", "internal", "test", "example", "home.arpa", "home", "corp", "lan", "consul"}
+	privateZones = []string{"localhost", "local", "localdomain", "internal", "test", "example", "home.arpa", "home", "corp", "lan", "consul", "svc"}
 
 	// hostsFile resolves names without DNS.
 	hostsFile = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.ErrUnsupported }}
@@ -78,14 +78,14 @@ func (r *request) mayBeRebound() bool {
 	if !ok || !local.IP.IsLoopback() || cmp.Or(host.Port(), "80") != strconv.Itoa(local.Port) {
 		return false
 	}
-	return !r.isForwarded() && !r.isOwnName(strings.ToLower(strings.TrimSuffix(name, ".")))
+	return r.isFromBrowser() && !r.isOwnName(strings.ToLower(strings.TrimSuffix(name, ".")))
 }
 
-// isForwarded recognizes a reverse proxy that has the listener's port on another address. A page cannot set Via or Connection. It can set
-// X-Forwarded-For, but cannot remove Accept-Language.
-func (r *request) isForwarded() bool {
+// isFromBrowser reports whether a browser has sent the request, and no reverse proxy has marked it. A page can neither remove
+// Accept-Language, nor set Via or Connection.
+func (r *request) isFromBrowser() bool {
 	browser := r.Header["Accept-Language"] != nil || strings.HasPrefix(r.header("User-Agent"), "Mozilla/")
-	return r.Close || r.header("Via") != "" || r.header("X-Forwarded-For") != "" && !browser
+	return browser && !r.Close && r.header("Via") == ""
 }
 
 // isOwnName reports whether a name is beyond the control of other sites.

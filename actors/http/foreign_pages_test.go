@@ -78,7 +78,7 @@ func TestClientsAndProxiesAreServed(t *testing.T) {
 		"proxy_ui":        {"GET /ui/", "consul.example.com:8443", nil, false},
 		"same_port_via":   {pageRead, reboundHost, []string{"Via", "1.1 Caddy"}, false},
 		"same_port_nginx": {pageRead, reboundHost, []string{"Connection", "close"}, false},
-		"same_port_api":   {pageRead, reboundHost, []string{"X-Forwarded-For", "10.0.0.1", "User-Agent", "curl"}, false},
+		"same_port_api":   {pageRead, reboundHost, []string{"User-Agent", "curl"}, false},
 		"link":            {pageRead, "", []string{"Sec-Fetch-Site", "cross-site"}, false},
 		"own_page":        {pageWrite, "", []string{"Origin", "https://consul.example.com", "Sec-Fetch-Site", "same-origin"}, false},
 		"host_changed":    {pageWrite, "", []string{"Origin", "http://consul.example.com"}, false},

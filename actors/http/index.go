@@ -41,10 +41,10 @@ func pprofRoutes(enabled bool) []route {
 	return all
 }
 
-// profile serves a profile. Without enable_debug or ACLs it answers with status 404.
+// profile serves a profile. It responds with status 404 unless it is enabled, or ACLs deny by default.
 func profile(enabled bool, h http.HandlerFunc) handler {
 	return func(r *request) (*answer, error) {
-		if !enabled && !r.api.cfg.Defaults.Load().ACLs && !r.api.settings.Load().EnableDebug {
+		if !enabled && !r.api.cfg.Defaults.Load().DenyRequests && !r.api.settings.Load().EnableDebug {
 			return &answer{status: http.StatusNotFound}, nil
 		}
 		return &answer{stream: func(w http.ResponseWriter) { h(w, r.Request) }}, nil

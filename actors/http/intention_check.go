@@ -1,6 +1,8 @@
 package http
 
 import (
+	consul "github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/defaults"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
@@ -21,6 +23,7 @@ var intentionCheck = query[wire.IntentionQueryRequest, wire.IntentionDecision]{
 		}
 		args.Datacenter, args.MinQueryIndex = r.datacenter(), 0 // the response has no index to block on
 		args.Check = &wire.IntentionPair{SourcePeer: source.Peer, SourceName: source.Name, DestinationName: destination}
+		args.Check.SourceType = consul.IntentionSourceConsul // Consul's servers require it
 		return wire.CheckSourceType(r.param("source-type"))
 	},
 	show: func(r *request, reply *wire.IntentionDecision) (*answer, error) {

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"github.com/actor-consul/consul/actors/lib/defaults"
 )
 
 func TestFind(t *testing.T) {
@@ -116,6 +118,16 @@ func TestProfiles(t *testing.T) {
 	got := call(s.api(t), "GET", "/debug/pprof/goroutine?debug=1", "")
 	if got.Code != http.StatusOK || !strings.Contains(got.Body.String(), "goroutine profile") {
 		t.Errorf("%d %s", got.Code, got.Body)
+	}
+}
+
+func TestInheritedDefaultAllowOpensNoProfiles(t *testing.T) {
+	for deny, want := range map[bool]int{false: http.StatusNotFound, true: http.StatusOK} {
+		s := newTestAgent(t)
+		s.cfg.Defaults = defaults.New(defaults.Settings{ACLs: true, DenyRequests: deny})
+		if got := call(s.api(t), "GET", "/debug/pprof/goroutine", ""); got.Code != want {
+			t.Errorf("default deny %t: status %d, want %d", deny, got.Code, want)
+		}
 	}
 }
 

@@ -1,9 +1,12 @@
 package upgrade
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
@@ -32,6 +35,13 @@ func TestInteropClientAgentFollowsPolicyChange(t *testing.T) {
 					return (err == nil) == (policy == "allow")
 				})
 			}
+			agenttest.Retry(t, "check an intention", func() error {
+				allowed, _, err := client.Client().Connect().IntentionCheck(&api.IntentionCheck{Source: "web", Destination: "db"}, nil)
+				if err == nil && !allowed {
+					return errors.New("it is denied")
+				}
+				return err
+			})
 		})
 	}
 }
