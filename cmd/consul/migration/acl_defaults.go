@@ -21,6 +21,9 @@ type aclDefaults struct {
 
 // checkACLDefaults reports what follows from the queried agent's default policies.
 func checkACLDefaults(ctx context.Context, c *cluster) error {
+	if c.allCurrent() {
+		return nil
+	}
 	options := (&api.QueryOptions{}).WithContext(ctx)
 	var self struct{ DebugConfig aclDefaults }
 	if _, err := c.agent.Raw().Query("/v1/agent/self", &self, options); err != nil {
@@ -28,16 +31,18 @@ func checkACLDefaults(ctx context.Context, c *cluster) error {
 	}
 	agent := self.DebugConfig
 	denies := agent.ACLsEnabled && agent.ACLResolverSettings.ACLDefaultPolicy == "deny"
-	if agent.ACLsEnabled && agent.ACLResolverSettings.ACLDefaultPolicy == "allow" {
+	if agent.ACLsEnabled && agent.ACLResolverSettings.ACLDefaultPolicy == "allow" && !c.serversCurrent {
 		c.add(Differs, "ACLs with the default policy allow", "a server does not start unless its configuration sets acl.default_policy",
 			`make sure that the servers' files have acl { default_policy = "allow" }; `+"`consul validate` checks that")
 	}
 	switch {
+	case c.clientsCurrent:
 	case agent.ACLsEnabled, agent.DefaultIntentionPolicy == "deny":
 		c.add(Differs, "client agents without acl.enabled, acl.default_policy or default_intention_policy",
 			"they enforce the servers' settings: under default deny, their proxies need intentions, and their /v1/agent endpoints need tokens",
-			"add the missing intentions and tokens, or set the permissive value explicitly on those agents")
-	case !agent.ServerMode && c.serversHaveACLs(options):
+			"add the missing intentions and tokens, "+
+				"or set default_intention_policy, acl.enabled and acl.default_policy on those agents to the values that they use today")
+	case !agent.ServerMode && c.oldAgent && c.serversHaveACLs(options):
 		c.mayRefuse = true
 		c.add(Differs, "ACLs are enabled on the servers, but not on the queried agent",
 			"it will enforce the servers' default policies, for its proxies and its /v1/agent endpoints", "run this check against a server too")
@@ -56,14 +61,15 @@ func (c *cluster) serversHaveACLs(options *api.QueryOptions) bool {
 	return err == nil && slices.ContainsFunc(members, func(m *api.AgentMember) bool { return m.IsConsulServer() && m.ACLMode() == api.ACLModeEnabled })
 }
 
-// reportMeshGuards lists the services with settings that need mesh:write under default deny.
+// reportMeshGuards lists the services with settings that need mesh:write, or that a shared proxy rejects, under default deny.
 func reportMeshGuards(c *cluster, options *api.QueryOptions) error {
 	const advice = `give mesh = "write" to the tokens that `
-	registered, err := guardedRegistrations(c, options)
-	if err != nil {
+	var nodes []catalogNode
+	if _, err := c.agent.Raw().Query("/v1/internal/ui/nodes", &nodes, options); err != nil {
 		return err
 	}
-	if len(registered) > 0 {
+	reportSharedPorts(c, nodes)
+	if registered := guardedRegistrations(nodes); len(registered) > 0 {
 		c.mayRefuse = true
 		c.add(Differs, "mesh gateways, intercepted addresses or Envoy overrides in registrations: "+some(sorted(registered)),
 			"they stay, but a new instance needs mesh:write, and so does one whose agent has left gracefully",
@@ -91,20 +97,20 @@ func isGuardedEntry(e *api.ServiceConfigEntry) bool {
 	return lambda || e.Destination != nil || e.TransparentProxy != nil && e.TransparentProxy.DialedDirectly || len(overrides.InEntry(e)) > 0
 }
 
+// catalogNode is the relevant part of a node in /v1/internal/ui/nodes.
+type catalogNode struct {
+	Node     string
+	Services []struct {
+		Kind            api.ServiceKind
+		Service         string
+		TaggedAddresses map[string]json.RawMessage
+		Proxy           wire.ConnectProxyConfig
+		Connect         struct{ Native bool }
+	}
+}
+
 // guardedRegistrations returns the names of the services that have an instance with a guarded setting.
-func guardedRegistrations(c *cluster, options *api.QueryOptions) (map[string]bool, error) {
-	var nodes []struct {
-		Services []struct {
-			Kind            api.ServiceKind
-			Service         string
-			TaggedAddresses map[string]json.RawMessage
-			Proxy           wire.ConnectProxyConfig
-			Connect         struct{ Native bool }
-		}
-	}
-	if _, err := c.agent.Raw().Query("/v1/internal/ui/nodes", &nodes, options); err != nil {
-		return nil, err
-	}
+func guardedRegistrations(nodes []catalogNode) map[string]bool {
 	names := map[string]bool{}
 	for _, node := range nodes {
 		for _, s := range node.Services {
@@ -114,5 +120,5 @@ func guardedRegistrations(c *cluster, options *api.QueryOptions) (map[string]boo
 			}
 		}
 	}
-	return names, nil
+	return names
 }

@@ -11,7 +11,7 @@ func TestACLDefaults(t *testing.T) {
 		{"Kind":"connect-proxy","Service":"pod","TaggedAddresses":{"virtual":{"Address":"10.0.0.1"}}},
 		{"Kind":"connect-proxy","Service":"raw","Proxy":{"Config":{"envoy_public_listener_json":"{}"}}}]}]`
 	const entries = `[{"Name":"plain"},{"Name":"lua","EnvoyExtensions":[{"Name":"builtin/lua"}]},{"Name":"outside","Destination":{"Port":443}}]`
-	const members = `[{"Name":"s1","Status":1,"Tags":{"role":"consul","acls":"1","build":"1.16.1:","raft_vsn":"3"}}]`
+	const members = `[{"Name":"s1","Status":1,"Tags":{"role":"consul","acls":"1","build":"1.16.1:","raft_vsn":"3"}},{"Name":"c1","Status":1,"Tags":{"role":"node","build":"1.16.1:"}}]`
 	const allow, clients, queried = "the default policy allow", "or default_intention_policy", "not on the queried agent"
 	const registered, configured = "registrations: gateway, pod, raw", "service-defaults: lua, outside"
 	for config, want := range map[string][]string{

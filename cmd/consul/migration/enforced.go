@@ -67,7 +67,9 @@ func reportEnforced(c *cluster, byKind map[string][]json.RawMessage) map[string]
 	reportInvalidRoutes(c, byKind, affected)
 	reportGatewayChains(c, byKind, affected)
 	reportFailover(c, byKind, affected)
-	reportProxyChecks(c, byKind, affected)
+	if !c.allCurrent() {
+		reportProxyChecks(c, byKind, affected)
+	}
 	return affected
 }
 

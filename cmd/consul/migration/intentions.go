@@ -30,16 +30,18 @@ func checkIntentions(ctx context.Context, c *cluster) error {
 	if len(all) == 0 {
 		return nil
 	}
-	for _, deny := range defaultPolicies(c.agent, options) {
+	before, policies := len(c.findings), defaultPolicies(c.agent, options)
+	for _, deny := range policies {
 		for _, o := range mesh.Overrides(all, deny) {
 			reportOverride(c, o)
 		}
-		if !deny {
-			reportUnmatched(c, all)
-		}
 	}
 	reportPermissions(c, all)
-	reportSpellings(c, all)
+	if !c.allCurrent() {
+		reportUnmatched(c, all, slices.Contains(policies, false))
+		reportSpellings(c, all)
+	}
+	c.intentionsDiffer = len(c.findings) > before
 	return nil
 }
 

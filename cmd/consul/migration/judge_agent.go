@@ -26,7 +26,10 @@ func judgeAgent(c *cluster, self selfAnswer) {
 	c.datacenter, c.version = self.Config.Datacenter, self.Config.Version
 	c.primary = cmp.Or(self.Config.PrimaryDatacenter, c.datacenter)
 	c.certificates, _ = self.DebugConfig["AutoEncryptAllowTLS"].(bool)
-	if own := self.Stats["build"]["own_version"]; own != "" {
+	c.plainGossip = self.Stats["serf_lan"]["encrypted"] == "false" && self.Stats["serf_wan"]["encrypted"] != "true"
+	own := self.Stats["build"]["own_version"]
+	c.oldAgent = hasOldDefaults(own)
+	if own != "" {
 		c.add(Fine, "agent", "the queried agent already runs "+version.Program+" "+own, "")
 	} else {
 		judgeLog(c, self.DebugConfig)

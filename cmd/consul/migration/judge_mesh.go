@@ -38,9 +38,11 @@ func judgeMesh(c *cluster, answer api.Usage) {
 		return
 	}
 	c.certificates = true
-	c.add(Differs, "service mesh: "+strings.Join(proxies, ", "), "actor-consul configures them as before, if they run Envoy "+oldestEnvoy()+" or later",
-		"upgrade older Envoys when you migrate their agent; in Kubernetes, update the consul-dataplane image. "+
-			"With ACLs, an older Envoy may not start from `consul connect envoy -bootstrap` without -envoy-version, so update any image that Nomad pins")
+	advice := "upgrade older Envoys when you migrate their agent; in Kubernetes, update the consul-dataplane image"
+	if !c.allCurrent() {
+		advice += ". With ACLs, an older Envoy may not start from `consul connect envoy -bootstrap` without -envoy-version, so update any image that Nomad pins"
+	}
+	c.add(Differs, "service mesh: "+strings.Join(proxies, ", "), "actor-consul configures them as before, if they run Envoy "+oldestEnvoy()+" or later", advice)
 }
 
 // oldestEnvoy returns the oldest version of Envoy that this program configures, such as 1.36.
@@ -110,6 +112,7 @@ func askConfigEntries(ctx context.Context, c *cluster) error {
 		byKind[kind] = entries
 	}
 	affected := reportEnforced(c, byKind)
+	affected[api.ServiceIntentions] = c.intentionsDiffer
 	for _, kind := range kinds {
 		subject := fmt.Sprintf("config entries: %d %s", len(byKind[kind]), kind)
 		switch {

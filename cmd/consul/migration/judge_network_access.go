@@ -2,18 +2,14 @@ package migration
 
 import (
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 )
 
-// openDefaults matches the own_version of agents that have Consul's network defaults. Consul's agents have none.
-var openDefaults = regexp.MustCompile(`^($|0\.\d\.)`)
-
 // judgeNetworkAccess reports the access that the queried agent allows by default, and that this program does not.
 func judgeNetworkAccess(c *cluster, self selfAnswer) {
 	own, shown := self.Stats["build"]["own_version"], self.DebugConfig
-	if !openDefaults.MatchString(own) {
+	if !hasOldDefaults(own) {
 		return
 	}
 	if bind := shown["BindAddr"]; bind == "0.0.0.0" || bind == "::" {

@@ -20,6 +20,7 @@ const oldest, newest = "1.16", "1.19"
 // judgeMembers judges the versions of the agents and finds those that have failed.
 func judgeMembers(c *cluster, members []*api.AgentMember) {
 	var failed, servers []string
+	var present []*api.AgentMember
 	clients := 0
 	builds, own := map[string]int{}, map[string]int{}
 	for _, m := range members {
@@ -29,6 +30,7 @@ func judgeMembers(c *cluster, members []*api.AgentMember) {
 		case serf.StatusFailed:
 			failed = append(failed, m.Name)
 		}
+		present = append(present, m)
 		if release := m.Tags[messages.VersionTag]; release != "" {
 			own[release]++
 		} else {
@@ -44,12 +46,17 @@ func judgeMembers(c *cluster, members []*api.AgentMember) {
 			c.add(Blocks, "raft protocol "+v+" of "+m.Name, "only version 3 is supported", "upgrade Consul, and remove raft_protocol from its configuration")
 		}
 	}
+	c.releases = releasesOf(present, !c.filtered && !c.anonymous)
 	if len(failed) > 0 {
 		c.add(Differs, "failed agents: "+some(failed), "they stay in the catalog, as critical", "bring them back, or remove them with `consul force-leave` (in a secure cluster, `consul credentials remove`)")
 	}
 	rolling := judgeVersions(c, builds)
 	for _, release := range sorted(own) {
-		c.add(Fine, fmt.Sprintf("%s %s on %s", version.Program, release, plural.Count(own[release], "agent")), "already migrated", "")
+		effect := "already migrated"
+		if minor(release) < minor(version.ReadBuild().Version) {
+			effect = "an earlier release, not yet upgraded"
+		}
+		c.add(Fine, fmt.Sprintf("%s %s on %s", version.Program, release, plural.Count(own[release], "agent")), effect, "")
 	}
 	if rolling {
 		c.add(Fine, "members", fmt.Sprintf("%s and %s can be migrated one at a time", plural.Count(len(servers), "server"), plural.Count(clients, "client agent")), "")

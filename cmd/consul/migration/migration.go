@@ -85,6 +85,11 @@ type cluster struct {
 	broken   []Finding // the findings about something that stops working
 	filtered bool      // an answer to the last topic lacks what the token may not read
 
+	releases
+	oldAgent         bool // the queried agent has Consul's defaults
+	plainGossip      bool // the queried agent says that its gossip is not encrypted
+	intentionsDiffer bool // there are findings about intentions
+
 	datacenter, version string
 	anonymous           bool   // access control is on, and there is no token: lists are empty and do not say so
 	primary             string // the primary datacenter

@@ -216,6 +216,23 @@ func TestUnused(t *testing.T) {
 	}
 }
 
+func TestKeyringIsQueriedOnlyWithEncryption(t *testing.T) {
+	for stats, want := range map[string]bool{
+		`"serf_lan":{"encrypted":"false"}`:                                 false,
+		`"serf_lan":{"encrypted":"true"}`:                                  true,
+		`"serf_lan":{"encrypted":"false"},"serf_wan":{"encrypted":"true"}`: true,
+		``: true,
+	} {
+		report, err := Check(t.Context(), answering(t, map[string]string{"/v1/agent/self": `{"Stats":{` + stats + `}}`}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := slices.ContainsFunc(report.Findings, func(f Finding) bool { return strings.HasPrefix(f.Subject, "gossip keys") }); got != want {
+			t.Errorf("%s: the keyring is queried: %t", stats, got)
+		}
+	}
+}
+
 // TestTables checks that a feature that this program has is not reported as missing.
 func TestTables(t *testing.T) {
 	for _, kind := range authmethod.Types {

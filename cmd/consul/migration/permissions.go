@@ -13,7 +13,11 @@ import (
 )
 
 // reportUnmatched lists the callers whose requests were allowed by default if they matched no permission, and can now be denied.
-func reportUnmatched(c *cluster, all []*wire.Intention) {
+// Under default deny, that applies only behind an older client agent, which allows by default unless its own configuration denies.
+func reportUnmatched(c *cluster, all []*wire.Intention, defaultAllow bool) {
+	if !defaultAllow && c.clientsCurrent {
+		return
+	}
 	destinations := map[string]bool{}
 	for _, in := range all {
 		if mesh.FallsThrough(in) {
@@ -28,9 +32,13 @@ func reportUnmatched(c *cluster, all []*wire.Intention) {
 			}
 			subject := fmt.Sprintf("requests that match no permission: %s => %s", rule.From, destination)
 			advice := fmt.Sprintf(`to keep allowing them, end the permissions of %s with an allow for PathPrefix = "/"`, rule.Intention)
-			if next.Action == api.IntentionActionDeny && !slices.ContainsFunc(rule.Steps, func(s mesh.Step) bool { return s.Allow }) {
+			switch {
+			case !defaultAllow:
+				c.warn(subject, "they are allowed if the destination's client agent does not deny by default in its own configuration. "+
+					fmt.Sprintf("After its upgrade, %s and the servers' default policy apply", next), advice)
+			case next.Action == api.IntentionActionDeny && !slices.ContainsFunc(rule.Steps, func(s mesh.Step) bool { return s.Allow }):
 				c.add(Blocks, subject, fmt.Sprintf("no permission allows a request, so %s will deny all of them", next), advice)
-			} else {
+			default:
 				c.warn(subject, fmt.Sprintf("the default policy allowed them. Now %s applies first, and can deny them", next), advice)
 			}
 		}

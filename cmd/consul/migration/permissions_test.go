@@ -15,7 +15,7 @@ func TestChangedPermissionsAreListed(t *testing.T) {
 			{"Name":"api","Permissions":[{"Action":"deny","HTTP":{"PathExact":"/admin"}},{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}]}]`
 	always := []string{"differs permission 1 of the intention job => db", "differs intentions that restrict by method, host or regular expression: db"}
 	for policy, want := range map[string][]string{
-		"deny":  always,
+		"deny":  append([]string{"differs requests that match no permission: job => db", "differs requests that match no permission: web => db"}, always...),
 		"allow": append([]string{"blocks requests that match no permission: job => db", "differs requests that match no permission: web => db"}, always...),
 	} {
 		self := fmt.Sprintf(`{"DebugConfig":{"DefaultIntentionPolicy":%q}}`, policy)

@@ -34,13 +34,13 @@ var topics = []topic{
 	get("auth methods", `acl = "read"`, "/v1/acl/auth-methods", judgeAuthMethods).or("ACL support disabled", "Token replication is required").stored(),
 	get("members", readCatalog, "/v1/agent/members", judgeMembers).list(),
 	get("health of the servers", readOperator, "/v1/operator/autopilot/state", judgeServers),
-	get("gossip keys", `keyring = "read"`, "/v1/operator/keyring", judgeKeyring).or("encryption not enabled", messages.ErrManagedKeys.Error()),
+	get("gossip keys", `keyring = "read"`, "/v1/operator/keyring", judgeKeyring).or("encryption not enabled", messages.ErrManagedKeys.Error()).ifEncrypted(),
 	get("datacenters", "", "/v1/catalog/datacenters", judgeDatacenters),
 	get("services", readCatalog, "/v1/catalog/services", judgeServices).list(),
 	get("service mesh", readOperator, "/v1/operator/usage", judgeMesh).asContext(),
 	get("mesh certificates", "", "/v1/connect/ca/roots", judgeAuthority).or("Connect must be enabled").stored(),
-	{subject: "config entries", right: `operator = "read" service_prefix "" { policy = "read" intentions = "read" }`, ask: askConfigEntries, isList: true, isStored: true},
 	{subject: "intentions", right: `service_prefix "" { policy = "read" intentions = "read" }`, ask: checkIntentions, isList: true},
+	{subject: "config entries", right: `operator = "read" service_prefix "" { policy = "read" intentions = "read" }`, ask: askConfigEntries, isList: true, isStored: true},
 	{subject: "ACL defaults", right: readCatalog, ask: checkACLDefaults, optional: true},
 	get("peerings", `peering = "read"`, "/v1/peerings", judgePeerings).or("peering must be enabled"),
 	get("prepared queries", `query_prefix "" { policy = "read" }`, "/v1/query", judgeQueries).list().stored(),
@@ -70,5 +70,17 @@ func (t topic) list() topic      { t.isList = true; return t }
 func (t topic) stored() topic    { t.isStored = true; return t }
 func (t topic) asContext() topic { t.isContext = true; return t }
 func (t topic) absent() topic    { t.optional = true; return t }
+
+// ifEncrypted skips the topic without gossip encryption, because a keyring query then makes every agent log an error.
+func (t topic) ifEncrypted() topic {
+	ask := t.ask
+	t.ask = func(ctx context.Context, c *cluster) error {
+		if c.plainGossip {
+			return nil
+		}
+		return ask(ctx, c)
+	}
+	return t
+}
 
 func (t topic) or(unused ...string) topic { t.unused = unused; return t }
