@@ -38,7 +38,7 @@ func (r *request) checkForeignPage(rt *route) error {
 		text = "cross-site request rejected: send an ACL token, or allow the page's origin with Access-Control-Allow-Origin in http_config.response_headers"
 	case r.mayBeRebound():
 		text = fmt.Sprintf("host %q rejected on loopback to prevent DNS rebinding: use localhost or an IP address, "+
-			"add the name to the agent's hosts file, or send an ACL token", r.Host)
+			"add the name to the agent's hosts file, or send an ACL token. A reverse proxy on the same port must send a Via header", r.Host)
 	default:
 		return nil
 	}

@@ -31,7 +31,8 @@ var (
 	RegistrationRejected = define(Definition{
 		Cause: "registration-rejected", Severity: statusrpc.Critical, Summary: "The servers reject a registration", After: 4 * time.Second,
 		Remedy: []statusrpc.Step{{
-			Text: "On {node}, correct {subject} as the error says, or raise the limit that it names on the servers. The agent retries automatically.",
+			Text: "On {node}, correct {subject} as the error says. If it names mesh:write, add a policy with `mesh = \"write\"` to the service's token. " +
+				"If it names a limit, raise that on the servers. The agent retries automatically.",
 		}},
 	})
 	HealthUnreported = define(Definition{

@@ -15,8 +15,9 @@ func (r *resolver) acl() {
 	case "allow", "deny":
 	case "":
 		if a.Enabled && r.Server {
-			r.bad("acl.enabled", `is true, but acl.default_policy is not set. Add this line to the configuration: acl { default_policy = "deny" }. `+
-				`Use "allow" instead only while clients still lack tokens: it lets them do everything that no rule forbids`)
+			r.bad("acl.enabled", `is true, but acl.default_policy is not set. For a new cluster, add this line to the configuration: acl { default_policy = "deny" }. `+
+				`For an upgrade, use "allow" instead to keep what Consul and earlier releases did: clients without a token can do everything `+
+				`that no rule forbids, and "deny" would lock them out`)
 		}
 	default:
 		r.bad("acl.default_policy", "cannot be %q. Must be allow or deny", a.DefaultPolicy)

@@ -24,6 +24,9 @@ func TestServerNeedsDefaultPolicy(t *testing.T) {
 			if starts != (err == nil) || !starts && !strings.Contains(err.Error(), `acl { default_policy = "deny" }`) {
 				t.Errorf("%s %s: %v", role, hcl, err)
 			}
+			if err != nil && !strings.Contains(err.Error(), `"allow" instead to keep what Consul and earlier releases did`) {
+				t.Errorf("%s %s: no advice for an upgrade: %v", role, hcl, err)
+			}
 		}
 	}
 	load(t, client("-server", "-secure", "-hcl", `acl { enabled = true }`)...)
