@@ -79,7 +79,7 @@ func CheckCharacters(regex string) error {
 		case isNonASCIIClass(token):
 			return fmt.Errorf(format, regex, "has the non-ASCII class or escape "+token, `list the characters as in (ä|ö), or match all of them with `+nonASCII+"+")
 		case !isNonASCIILiteral(token):
-		case slices.Contains([]string{"*", "+", "?", "{"}, tokens[i+1]):
+		case isQuantifier(tokens[i+1]):
 			return fmt.Errorf(format, regex, "has a quantifier after "+token, "write ("+token+") instead")
 		case folds && len(casesOf(token)) > 1:
 			return fmt.Errorf(format, regex, "ignores the case of "+token, "match case, and write ("+strings.Join(casesOf(token), "|")+")")

@@ -6,9 +6,9 @@ import (
 )
 
 // regexToken matches one token of a valid regular expression: quoted text, an escape, a character class, the start of a group with
-// flags or a name, or a single character.
-var regexToken = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP].|\\x..|\\[0-7]{3}|\\.|` +
-	`\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\]])*\]|\(\?(?:P?<\w+>|[a-zA-Z-]*[:)])|.`)
+// flags or a name, a counted repetition, or a single character.
+var regexToken = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP].|\\x..|\\[0-7]{1,3}|\\.|` +
+	`\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\]])*\]|\(\?(?:P?<\w+>|[a-zA-Z-]*[:)])|\{\d+(?:,\d*)?\}|.`)
 
 // tokensOf splits a valid regular expression. Quoted text becomes one token for each character.
 func tokensOf(regex string) (tokens []string) {
@@ -24,6 +24,8 @@ func tokensOf(regex string) (tokens []string) {
 	}
 	return tokens
 }
+
+func isQuantifier(token string) bool { return token != "" && strings.Contains("*+?{", token[:1]) }
 
 // replaceTokens rewrites each token of a valid regular expression. next is the following token, or "".
 func replaceTokens(regex string, replace func(token, next string) string) string {

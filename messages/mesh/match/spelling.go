@@ -65,22 +65,6 @@ func HexPattern(c byte) string {
 	return digit(c>>4) + digit(c&15)
 }
 
-// regexSpellings makes each literal slash of a valid regular expression match any path separator, and non-ASCII characters match their
-// escapes.
-func regexSpellings(regex string) string {
-	return replaceTokens(regex, func(token, _ string) string {
-		switch {
-		case token == "/" || token == `\/`:
-			return "(?:" + separatorPattern + ")"
-		case isNonASCIILiteral(token):
-			return "(?:" + literalSpellings(token) + ")"
-		case token == nonASCII:
-			return `(?:(?:%(?:25)*[89a-fA-F][0-9a-fA-F])+)`
-		}
-		return token
-	})
-}
-
 // LeavesRewrite returns a regular expression for the targets, with their query, that have ".." as a segment once their prefix is
 // rewritten. With /v1 rewritten to /api/, both /v1/../x and /v1../x would lead out of /api/.
 func LeavesRewrite(prefix, rewrite string) string {
