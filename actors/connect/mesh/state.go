@@ -96,6 +96,7 @@ func (res *watchResults) buildSnapshot(s settings, key proxyKey) *proxy.Snapshot
 	case wire.ServiceKindMeshGateway:
 		able = res.buildMeshGateway(snap, s.domains) && able
 	}
+	able = res.addServiceExtensions(snap) && able
 	if !res.addGatewayExtensions(snap) || !able {
 		return nil
 	}

@@ -152,7 +152,7 @@ func (b *BuiltIn) addAuthz(snap *Snapshot, e *Extension, authz *Authz) {
 		return
 	}
 	err := e.Failure(ErrAuthzNeedsHTTP)
-	if e.Required {
+	if e.Required || e.failsClosed && e.Inbound && !IsHTTP(own.Protocol) {
 		err = Refusal(what, err)
 		checks.Connections = err
 	}

@@ -38,7 +38,7 @@ func (snap *Snapshot) Extensions(envoyVersion string) (all []*Extension) {
 	for i := range snap.Service.Proxy.EnvoyExtensions {
 		if given := &snap.Service.Proxy.EnvoyExtensions[i]; given.Name != api.BuiltinAWSLambdaExtension { // it applies to the service's callers
 			if e := snap.ReadExtension(given, envoyVersion); e != nil && e.ProxyType == string(snap.Service.Kind) {
-				e.failsClosed = snap.failsClosed(e)
+				e.failsClosed = snap.failsClosed(e, envoyVersion)
 				all = append(all, e)
 			}
 		}
@@ -47,18 +47,35 @@ func (snap *Snapshot) Extensions(envoyVersion string) (all []*Extension) {
 }
 
 // failsClosed reports whether an extension is an authorization check that must deny if it cannot be made, even if it is not required.
-// An extension in proxy-defaults also reaches sidecars that it cannot be meant for, so those are exempt: the authorization service's
-// own sidecar, and a TCP service's sidecar if the check is for HTTP.
-func (snap *Snapshot) failsClosed(e *Extension) bool {
-	authz, ok := e.Args.(*extension.ExtAuthz)
-	if !ok || authz.Config.FailureModeAllow {
-		return false
-	}
-	if target := authz.Config.Target().Service.Name; target != "" && target == snap.Service.Proxy.DestinationServiceName {
+// A check for HTTP in proxy-defaults also reaches the sidecars of TCP services, which it cannot be meant for.
+func (snap *Snapshot) failsClosed(e *Extension, envoyVersion string) bool {
+	service := snap.Service.Proxy.DestinationServiceName
+	authz := e.bindingCheck(service)
+	if authz == nil {
 		return false
 	}
 	own, _ := SidecarOf(snap.Service.Proxy.Config)
-	return e.Outbound || authz.Config.GrpcService != nil || IsHTTP(own.Protocol)
+	return e.Outbound || authz.GrpcService != nil || IsHTTP(own.Protocol) ||
+		slices.ContainsFunc(snap.ownChecks(service, envoyVersion), func(c *extension.AuthzConfig) bool { return c.GrpcService == nil })
+}
+
+// bindingCheck returns the configuration of builtin/ext-authz, or nil if it is advisory or the service is the authorization service.
+func (e *Extension) bindingCheck(service string) *extension.AuthzConfig {
+	authz, ok := e.Args.(*extension.ExtAuthz)
+	if !ok || authz.Config.FailureModeAllow || service != "" && authz.Config.Target().Service.Name == service {
+		return nil
+	}
+	return &authz.Config
+}
+
+// ownChecks returns the binding checks of inbound traffic in a service's own service-defaults.
+func (snap *Snapshot) ownChecks(service, envoyVersion string) (all []*extension.AuthzConfig) {
+	for _, given := range snap.ServiceExtensions[service] {
+		if e := snap.ReadExtension(&given, envoyVersion); e != nil && e.Inbound && e.bindingCheck(service) != nil {
+			all = append(all, e.bindingCheck(service))
+		}
+	}
+	return all
 }
 
 // misplacedExtensions returns the extensions that were written for this gateway, but whose ProxyType excludes it. Each has an error.
@@ -100,6 +117,8 @@ func (snap *Snapshot) RefusesLinked(in *Inbound) error {
 	switch b := in.Behind; {
 	case b != nil && b.Link != nil && b.Link.SNI != "" && b.Link.CAFile == "": // only in a stored entry
 		cause = errSNIWithoutCA
+	case b != nil && len(snap.ownChecks(in.Service, "")) > 0:
+		cause = errAuthzBehindGateway
 	case len(guards) > 0:
 		cause = fmt.Errorf("a terminating gateway cannot apply the required extension %s: give the service a sidecar, "+
 			"or set Required = false to forward its traffic unchecked", guards[0])
@@ -109,7 +128,11 @@ func (snap *Snapshot) RefusesLinked(in *Inbound) error {
 	return Refusal(fmt.Sprintf("the filter chain of the service %q", in.Service), cause)
 }
 
-var errSNIWithoutCA = errors.New("the terminating-gateway entry sets SNI without CAFile: add CAFile to connect over TLS, or remove SNI to connect without it")
+var (
+	errSNIWithoutCA       = errors.New("the terminating-gateway entry sets SNI without CAFile: add CAFile to connect over TLS, or remove SNI to connect without it")
+	errAuthzBehindGateway = errors.New("a terminating gateway cannot apply the extension builtin/ext-authz: give the service a sidecar, " +
+		"or set FailureModeAllow = true and Required = false to forward its traffic unchecked")
+)
 
 // skippedFor returns the names of a linked service's required inbound extensions that the gateway does not run.
 func (snap *Snapshot) skippedFor(in *Inbound) (names []string) {

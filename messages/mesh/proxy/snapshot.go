@@ -45,6 +45,8 @@ type Snapshot struct {
 
 	// GatewayExtensions lists the extensions in a gateway's own service-defaults. Service mixes them with the ones in proxy-defaults.
 	GatewayExtensions []wire.EnvoyExtension
+	// ServiceExtensions does the same for each inbound service to which builtin/ext-authz applies.
+	ServiceExtensions map[string][]wire.EnvoyExtension
 
 	// Host is set only for a built-in proxy that is registered with its agent. Earlier releases do not send it.
 	Host *Machine
