@@ -39,7 +39,6 @@ func TestRestoreKeepsNewerCA(t *testing.T) {
 		"rotation":    func(primary, _ *datacenter) { primary.rotate() },
 		"pruned root": func(primary, _ *datacenter) { primary.rotate(); time.Sleep(4 * time.Hour) },
 		"own key":     func(_, d *datacenter) { d.rotate() },
-		"settings":    func(_, d *datacenter) { d.must(d.change(object{"IntermediateCertTTL": "5h"})) },
 	} {
 		for _, name := range []string{"dc1", "dc2"} {
 			t.Run(about+"/"+name, func(t *testing.T) {
@@ -65,6 +64,24 @@ func TestRestoreKeepsNewerCA(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestRestoreTakesSavedSettings restores snapshots that have the running keys, on the same servers and on a standby cluster.
+func TestRestoreTakesSavedSettings(t *testing.T) {
+	pair(t, func(w *world, dc1, _ *datacenter) {
+		standby := w.start("dc3", "dc3", nil)
+		standby.index.Store(1000)
+		first, restore := dc1.ca(), dc1.snapshot()
+		restore(standby)
+		synctest.Wait()
+		dc1.must(dc1.change(object{"IntermediateCertTTL": "5h"}))
+		dc1.snapshot()(standby)
+		synctest.Wait()
+		standby.hasCA(dc1.ca())
+		restore(dc1)
+		synctest.Wait()
+		dc1.hasCA(first)
+	})
 }
 
 // TestRestoreUndoesAJoin returns a datacenter to its own trust domain.

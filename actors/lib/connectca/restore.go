@@ -1,13 +1,14 @@
 package connectca
 
 import (
+	"slices"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// KeepNewer adds the running CA to a snapshot's amendment if it has changed since the snapshot, so that a restore revives no retired key.
+// KeepNewer adds the running CA to a snapshot's amendment if it has retired a key since the snapshot, so that a restore does not revive it.
 // It reports whether it did.
 func KeepNewer(to *state.Amendment, running, saved *state.View) bool {
 	runningIndex, roots, config := running.CARoots(nil)
@@ -54,7 +55,11 @@ func (s *State) succeeds(saved *State, changedAt, savedAt uint64) bool {
 		return active.CreateIndex > savedAt || saved.Root(active.ID) != nil
 	}
 	signer, savedSigner := s.Signer(), saved.Signer()
-	return changedAt > savedAt && signer != nil && (savedSigner == nil || !savedSigner.NotBefore.After(signer.NotBefore))
+	pruned := slices.ContainsFunc(saved.Roots, func(r *wire.CARoot) bool { return !saved.retiredAt(r.ID).IsZero() && s.Root(r.ID) == nil })
+	if signer == nil || signer.Equal(savedSigner) && !pruned { // the snapshot revives no key, so its configuration applies
+		return false
+	}
+	return changedAt > savedAt && (savedSigner == nil || !savedSigner.NotBefore.After(signer.NotBefore))
 }
 
 // retiredAt returns when a root was retired, or the zero time if it is active, announced or unknown.

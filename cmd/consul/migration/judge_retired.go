@@ -15,8 +15,8 @@ func judgeRetiredKeys(c *cluster) {
 	if !c.revivesCA {
 		return
 	}
-	c.add(Differs, "mesh CA in a snapshot restore", "a restore keeps the running CA and its configuration if they have changed since the snapshot",
-		"in runbooks, undo a CA change with `consul connect ca set-config`")
+	c.add(Differs, "mesh CA in a snapshot restore", "a restore keeps the running CA and its configuration if it has retired a key since the snapshot",
+		"in runbooks, undo a CA rotation with `consul connect ca set-config`")
 	if c.vault {
 		c.add(Differs, "revoked intermediate CA", "if RootPKIPath has revoked the intermediate certificate, the leader stops signing with it and replaces it", "")
 	}

@@ -38,8 +38,9 @@ themselves and the current members in the catalog again. A cluster that was
 started with -secure also keeps its credentials. Servers that were rebuilt from
 the saved cluster's server.token take the snapshot's credentials instead.
 
-A mesh CA that has changed since the snapshot is kept, so that no retired key
-signs again. To undo such a change, use "consul connect ca set-config".
+A mesh CA that has retired a key since the snapshot is kept with its
+configuration, so that the key does not sign again. To undo such a change, use
+"consul connect ca set-config".
 
 Nothing changes if the snapshot is corrupt or incomplete. Restoring is meant
 for disaster recovery, and does not tolerate a server failure while it runs.
