@@ -50,7 +50,8 @@ func reportFailureMode(c *cluster, entry string, extensions []api.EnvoyExtension
 	for _, x := range extensions {
 		args, _ := extension.Read(x.Name, x.Arguments) // proxies skip an optional extension with invalid arguments
 		if authz, ok := args.(*extension.ExtAuthz); ok && !x.Required && !authz.Config.FailureModeAllow {
-			c.warn(entry+": optional extension "+x.Name, "traffic is denied instead of allowed while the authorization service fails, or if it is not an upstream of the proxy",
+			c.warn(entry+": optional extension "+x.Name, "traffic is denied instead of allowed if the check cannot be made: its service fails "+
+				"or is not an upstream of the proxy, the service is behind a terminating gateway, or an HttpService checks a TCP service",
 				"if the check is only advisory, set Config.FailureModeAllow = true in its Arguments")
 		}
 	}
