@@ -113,6 +113,9 @@ func (c *Cluster) Rested() {
 			n.instance.healthy = includedIf(n.Up && !n.Failing)
 		}
 	}
+	for _, n := range c.clients() {
+		n.instance.lacksPeers = n.instance.lacksPeers && !c.reachesServer(n)
+	}
 	for _, agent := range c.Nodes {
 		last := map[story.Name]Verdict{}
 		for _, n := range c.clients() {
@@ -151,10 +154,15 @@ func (c *Cluster) trackInstances(e story.Event) {
 // observed says whether an agent finds an instance healthy at its address in the catalog. That needs another agent as a witness.
 func (c *Cluster) observed(agent, n *Node) Verdict {
 	witnessed := !c.adrift(agent) && c.has(func(w *Node) bool { return w != agent && c.reaches(agent, w) && !c.adrift(w) })
-	if !witnessed && n != agent {
-		return agent.view.last[n.Name]
+	now, last := includedIf(c.reaches(agent, n) && !n.instance.moved && !n.Failing), agent.view.last[n.Name]
+	switch {
+	case witnessed || n == agent:
+		return now
+	case last != now && c.has(func(w *Node) bool { return w != agent && c.reaches(agent, w) && w.view.metServer }):
+		return Either // that agent may have rejoined before it lost the server
+	default:
+		return last
 	}
-	return includedIf(c.reaches(agent, n) && !n.instance.moved && !n.Failing)
 }
 
 func (c *Cluster) reaches(a, b *Node) bool {
@@ -165,7 +173,11 @@ func (c *Cluster) reaches(a, b *Node) bool {
 // healthy instance at its address. An agent that has left before the outage may be retired, so the pool must not pull it back.
 func (c *Cluster) adrift(n *Node) bool {
 	unknown := n.instance.moved || n.instance.healthy != Included
-	return unknown && n.instance.lacksPeers && !c.has(func(s *Node) bool { return !s.Name.IsClient() && c.reaches(n, s) })
+	return unknown && n.instance.lacksPeers && !c.reachesServer(n)
+}
+
+func (c *Cluster) reachesServer(n *Node) bool {
+	return c.has(func(s *Node) bool { return !s.Name.IsClient() && c.reaches(n, s) })
 }
 
 // hasAnchor reports whether an agent reaches one that has not restarted in the outage, and so remembers the pool.

@@ -54,6 +54,9 @@ func TestLookupAt(t *testing.T) {
 		one + "kill s1; kill c1 c2":                              "?++",
 		two + "kill s1; kill c1 c2":                              "--+",
 
+		// An agent that has rejoined through a server remains a witness without it.
+		two + "kill s1; leave c2; move c2; start c2; partition c2 c3 from s1 s2 c1": "--+",
+
 		one + "kill s1 c3; start c3":           "SERVFAIL",
 		two + "kill s1 c1 c3; start c3":        "-++ or SERVFAIL",
 		one + "kill s1 c3; start c3; start s1": "+++",
