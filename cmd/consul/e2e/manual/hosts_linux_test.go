@@ -127,8 +127,8 @@ func TestJoinOnPublicHost(t *testing.T) {
 	h.run(nothingPublic, "")
 	h.interrupt()
 	h.interrupt()
-	h.start(firstCommand+" -data-dir nat -advertise 172.16.9.9", "Consul agent running!")
-	h.awaitCatalog("172.16.9.9")
+	h.start(firstCommand+" -data-dir nat -advertise 198.51.100.7", "Consul agent running!")
+	h.awaitCatalog("198.51.100.7")
 	h.run("ss -Hlntu | grep -cE '(192.168.1.20|10.0.0.5):830[012] '", "10")
 	h.run(nothingPublic, "")
 }
