@@ -141,9 +141,9 @@ func (c *cluster) expectRetired(old keys) {
 		}
 	}
 	outdated, control := c.newMachine(), c.newMachine()
-	c.args = nil // these two agents are not secure
+	c.args = nil // these two agents are not secure, and the control must not inherit default deny
 	outdated.launch("outdated", "-encrypt", old.gossip).AwaitOutput("Consul agent running!")
-	control.launch("control", "-encrypt", c.currentKeys().gossip).AwaitOutput("Consul agent running!")
+	control.launch("control", "-encrypt", c.currentKeys().gossip, "-hcl", "acl { enabled = false }").AwaitOutput("Consul agent running!")
 	for _, m := range c.all() {
 		// An error proves nothing, because the response uses the current key even if the request was accepted.
 		_ = outdated.Client().Agent().Join(m.LANAddr, false)
