@@ -67,10 +67,9 @@ func rpcClientConfig(s *section) *tls.Config {
 	}
 	conf := clientConfig(s)
 	if !s.VerifyServerHostname { // accept a certificate for any name
-		roots := s.roots
 		conf.InsecureSkipVerify = true //nolint:gosec // VerifyConnection verifies the certificate
 		conf.VerifyConnection = func(state tls.ConnectionState) error {
-			if err := verifyPeer(&state, roots, "", x509.ExtKeyUsageServerAuth); err != nil {
+			if err := cmp.Or(verifyPeer(&state, s.roots, "", x509.ExtKeyUsageServerAuth), s.checkNotClient(state.PeerCertificates[0])); err != nil {
 				return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
 			}
 			return nil

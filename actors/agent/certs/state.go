@@ -56,6 +56,8 @@ type section struct {
 	pems  []string         // the files with the certificates in roots
 	cas   []certInfo       // from ca_file or ca_path
 	info  certInfo         // of cert
+
+	rejectsClients bool // see implyHostname
 }
 
 // newSet creates a set from the files of all sections. It returns an error if

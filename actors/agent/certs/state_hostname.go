@@ -1,36 +1,37 @@
 package certs
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"slices"
 	"strings"
 )
 
-// implyHostname enables verify_server_hostname on a server whose certificate has the server name and that has verify_incoming. Otherwise
-// any client agent's certificate could join as a server, and receive the Raft log.
+// implyHostname keeps a client agent's certificate from passing as a server's if verify_server_hostname is not set. Its holder could
+// otherwise receive the Raft log, or other agents' requests with their tokens.
 //
-// The certificate says nothing about the names in other datacenters, so there it only rejects certificates that are meant for clients.
+// A server enables the setting if it has verify_incoming and its certificate has the server name. That says nothing about the names in
+// other datacenters, and a client agent knows none, so these connections only reject certificates that are meant for clients.
 func (s *set) implyHostname(r rules) {
 	rpc := &s.rpc
-	if !r.server || !rpc.VerifyIncoming || rpc.VerifyServerHostname || rpc.AnyServerName || rpc.cert == nil {
-		return
+	switch {
+	case rpc.VerifyServerHostname || rpc.AnyServerName:
+	case !r.server:
+		rpc.rejectsClients = true
+	case rpc.VerifyIncoming && rpc.cert != nil && rpc.cert.Leaf.VerifyHostname(r.serverName) == nil:
+		rpc.rejectsClients = true
+		s.remote = rpcClientConfig(rpc)
+		rpc.VerifyServerHostname, s.implied = true, true
 	}
-	if rpc.cert.Leaf.VerifyHostname(r.serverName) != nil {
-		return
+}
+
+// checkNotClient returns an error if a server has presented a client's certificate, unless this agent shares that certificate.
+func (s *section) checkNotClient(peer *x509.Certificate) error {
+	if !s.rejectsClients || !isOnlyForClients(peer) || s.cert != nil && s.cert.Leaf.Equal(peer) {
+		return nil
 	}
-	if s.remote = rpcClientConfig(rpc); s.remote != nil {
-		verifyChain := s.remote.VerifyConnection
-		s.remote.VerifyConnection = func(state tls.ConnectionState) error {
-			if peer := state.PeerCertificates[0]; isOnlyForClients(peer) {
-				err := fmt.Errorf("the certificate of %s is for a client; give that server a certificate from `consul tls cert create -server`", peer.DNSNames[0])
-				return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
-			}
-			return verifyChain(state)
-		}
-	}
-	rpc.VerifyServerHostname, s.implied = true, true
+	return fmt.Errorf("the certificate of %s is for a client; give that server a certificate from `consul tls cert create -server`, "+
+		"or set verify_server_hostname = false on this agent", peer.DNSNames[0])
 }
 
 // isOnlyForClients reports whether a certificate has a name from `consul tls cert create -client` or -cli, and no server name.

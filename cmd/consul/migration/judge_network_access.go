@@ -26,7 +26,12 @@ func judgeNetworkAccess(c *cluster, self selfAnswer) {
 			"configure the final URL wherever it needs them")
 	}
 	tls, _ := shown["TLS"].(map[string]any)
-	if rpc, _ := tls["InternalRPC"].(map[string]any); rpc["VerifyIncoming"] == true && rpc["VerifyServerHostname"] != true {
+	rpc, _ := tls["InternalRPC"].(map[string]any)
+	if rpc["VerifyOutgoing"] == true && rpc["VerifyServerHostname"] != true {
+		c.add(Differs, "client certificates on servers", "without verify_server_hostname, a client agent rejects a server whose certificate is "+
+			"named client.* or cli.*, unless it has the same one", "give such servers server certificates, or set verify_server_hostname = false on the client agents")
+	}
+	if rpc["VerifyIncoming"] == true && rpc["VerifyServerHostname"] != true {
 		c.add(Differs, "verify_server_hostname", "if it is not set, a server whose certificate has the name server.<datacenter>.<domain> requires that name "+
 			"from its peers, and so do its auto_encrypt and auto_config clients", "if only some servers have that name, first replace the other servers' certificates")
 	}
