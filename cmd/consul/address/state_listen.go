@@ -11,7 +11,7 @@ import (
 //
 // An advertised address that the host lacks belongs to a NAT, or is assigned later, like a floating IP. Only the wildcard covers both
 // cases, so Listen returns nil if the host has no public address. Otherwise it takes only a public address for a NAT's, because a private
-// one may belong to a VPN that is not up yet.
+// one may belong to a VPN that is not up yet. A host without any network, as early in its boot, may still get a public address.
 func Listen(locals []Local, defaults []netip.Addr, advertised ...netip.Addr) ([]netip.Addr, error) {
 	var first []Local
 	for _, a := range advertised {
@@ -19,13 +19,13 @@ func Listen(locals []Local, defaults []netip.Addr, advertised ...netip.Addr) ([]
 			first = append(first, Local{Addr: a})
 			continue
 		}
-		if !slices.ContainsFunc(locals, Local.isPublic) {
+		target, ok := natTarget(locals, defaults, a)
+		if !slices.ContainsFunc(locals, Local.isPublic) && (ok || IsPublic(a)) {
 			return nil, nil
 		}
-		target, ok := natTarget(locals, defaults, a)
 		if !ok || !IsPublic(a) {
 			return nil, fmt.Errorf("this host does not have the advertised address %s, and the cluster ports do not open on all addresses because "+
-				`one is public; start the agent once that network is up, or protect the ports with a firewall and add bind_addr = "0.0.0.0"`, a)
+				`one may be public; start the agent once that network is up, or protect the ports with a firewall and add bind_addr = "0.0.0.0"`, a)
 		}
 		first = append(first, target)
 	}
