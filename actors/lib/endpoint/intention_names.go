@@ -56,7 +56,8 @@ func checkNewPermissions(s *api.SourceIntention, stored []*api.SourceIntention) 
 	for i, p := range s.Permissions {
 		has := func(old *api.SourceIntention) bool {
 			return old.Name == s.Name && old.Peer == s.Peer && slices.ContainsFunc(old.Permissions, func(o *api.IntentionPermission) bool {
-				return o != nil && o.HTTP != nil && o.Action == p.Action && o.HTTP.PathRegex == p.HTTP.PathRegex && slices.Equal(o.HTTP.Header, p.HTTP.Header)
+				return o != nil && o.HTTP != nil && o.Action == p.Action && (o.JWT == nil) == (p.JWT == nil) &&
+					o.HTTP.PathRegex == p.HTTP.PathRegex && slices.Equal(o.HTTP.Header, p.HTTP.Header)
 			})
 		}
 		if err := match.CheckPermissionCharacters(p); err != nil && !slices.ContainsFunc(stored, has) {

@@ -24,6 +24,10 @@ func TestOnlyNewNonASCIIRulesAreRejected(t *testing.T) {
 		return fmt.Sprintf(`{"Kind": "service-intentions", "Name": "api", "Sources": [{"Name": %q, "Permissions": [
 			{"Action": "deny", "HTTP": {"Header": [{"Name": "x", "Regex": %q}]}}]}%s]}`, source, regex, more)
 	}
+	huge := "/" + strings.Repeat("[a-z]{1000}", 11)
+	path := func(action string) string {
+		return fmt.Sprintf(`{"Kind": "service-intentions", "Name": "api", "Sources": [{"Name": "web", "Permissions": [{"Action": %q, "HTTP": {"PathRegex": %q}}]}]}`, action, huge)
+	}
 	s := meshStore(t)
 	write(t, s, func(tx *state.Tx) error {
 		_, err := tx.ConfigEntryApply(request(intentions("web", "[äö]", "")))
@@ -34,6 +38,11 @@ func TestOnlyNewNonASCIIRulesAreRejected(t *testing.T) {
 		intentions("web", "(ä|ö)", ""):                                   "<nil>",
 		intentions("web", "[äü]", ""):                                    "Sources[0].Permissions[0]: the regular expression",
 		intentions("job", "[äö]", ""):                                    "proxies match bytes",
+
+		path("deny"):  "too many to also match escaped paths",
+		path("allow"): "<nil>",
+
+		`{"Kind": "http-route", "Name": "r", "Rules": [{"Matches": [{"Path": {"Match": "regex", "Value": "` + huge + `"}}]}]}`: "too many",
 
 		`{"Kind": "service-router", "Name": "api", "Routes": [{"Match": {"HTTP": {"QueryParam": [{"Name": "q", "Regex": "ä+"}]}}}]}`:      "proxies match bytes",
 		`{"Kind": "http-route", "Name": "r", "Rules": [{"Matches": [{"Headers": [{"Name": "x", "Match": "regex", "Value": "(?i)ä"}]}]}]}`: "proxies match bytes",

@@ -336,7 +336,7 @@ func (g *intentionGenerator) request(planes []string) *intentionCase {
 		values = slices.DeleteFunc(slices.Clone(values), func(value string) bool { return latin1(value) != value })
 	}
 	for range oneOf(g, 0, 1, 1, 2, 2, 3) {
-		c.headers = append(c.headers, meshHeader{oneOf(g, "X-Role", "x-role", "x-role", "x_user"), oneOf(g, values...)})
+		c.headers = append(c.headers, meshHeader{oneOf(g, "X-Role", "x-role", "x-role", "x_user", "x_role", "x-user"), oneOf(g, values...)})
 	}
 	if !*repeatHeaders {
 		slices.SortStableFunc(c.headers, func(a, b meshHeader) int { return strings.Compare(strings.ToLower(a.name), strings.ToLower(b.name)) })

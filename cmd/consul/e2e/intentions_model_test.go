@@ -232,8 +232,9 @@ func (r modelRequest) matches(p *api.IntentionPermission, grants bool) bool {
 	for _, rule := range h.Header {
 		against := grants == rule.Invert // a matching value counts against the caller
 		values := r.values(rule, against)
-		matched := slices.ContainsFunc(values, func(value string) bool { return valueMatches(rule, value, against) }) != rule.Invert
-		if len(values) == 0 && !rule.Present { // omitting a header never helps the caller
+		found := slices.ContainsFunc(values, func(value string) bool { return valueMatches(rule, value, against) })
+		matched := found != rule.Invert
+		if !found && len(r.values(rule, false)) == 0 && !rule.Present { // omitting a header never helps the caller
 			matched = rule.Invert && p.Action == api.IntentionActionDeny
 		}
 		if !matched {
@@ -257,7 +258,7 @@ func (r modelRequest) values(rule api.IntentionHTTPHeaderPermission, against boo
 		}
 	}
 	for _, header := range r.headers {
-		if strings.EqualFold(header.name, rule.Name) {
+		if strings.EqualFold(header.name, rule.Name) || against && cgiName(header.name) == cgiName(rule.Name) {
 			if values = append(values, header.value); against {
 				values = append(values, strings.Split(header.value, ", ")...)
 			}
@@ -265,6 +266,9 @@ func (r modelRequest) values(rule api.IntentionHTTPHeaderPermission, against boo
 	}
 	return values
 }
+
+// cgiName returns the name under which a CGI program sees a header.
+func cgiName(header string) string { return strings.ToUpper(strings.ReplaceAll(header, "-", "_")) }
 
 var upperASCII = regexp.MustCompile(`[A-Z]`)
 

@@ -45,7 +45,7 @@ func reportUnmatched(c *cluster, all []*wire.Intention, defaultAllow bool) {
 	}
 }
 
-// reportSpellings lists the permissions whose methods, hosts or regular expressions match other requests than before.
+// reportSpellings lists the permissions whose methods, headers or regular expressions match other requests than before.
 func reportSpellings(c *cluster, all []*wire.Intention) {
 	wider := map[string]bool{}
 	for _, in := range all {
@@ -60,8 +60,9 @@ func reportSpellings(c *cluster, all []*wire.Intention) {
 		}
 	}
 	if len(wider) > 0 {
-		c.add(Differs, "intentions that restrict by method, host or regular expression: "+some(sorted(wider)),
-			"they also match the method in any case, the host in any case and with a port or a trailing dot, and variants that ^ and $ excluded", "")
+		c.add(Differs, "intentions that restrict by method, header or regular expression: "+some(sorted(wider)),
+			"they also match the method in any case, the host in any case and with a port or a trailing dot, "+
+				"header names with _ for -, and variants that ^ and $ excluded", "")
 	}
 }
 
@@ -69,6 +70,7 @@ func matchesMoreSpellings(p *api.IntentionPermission) bool {
 	restricts := p.Action != api.IntentionActionAllow || p.JWT != nil
 	return restricts && (len(p.HTTP.Methods) > 0 || p.HTTP.PathRegex != "") ||
 		slices.ContainsFunc(p.HTTP.Header, func(h api.IntentionHTTPHeaderPermission) bool {
-			return (restricts || h.Invert) && (h.Regex != "" || slices.Contains([]string{"host", ":authority", ":method"}, strings.ToLower(h.Name)))
+			isHostOrMethod := slices.Contains([]string{"host", ":authority", ":method"}, strings.ToLower(h.Name))
+			return (restricts || h.Invert) && (h.Regex != "" || isHostOrMethod || len(match.HeaderAliases(h.Name)) > 0)
 		})
 }

@@ -13,7 +13,7 @@ func TestChangedPermissionsAreListed(t *testing.T) {
 			{"Name":"ops","Permissions":[{"Action":"allow","HTTP":{"PathExact":"/health"}}]},
 			{"Name":"job","Permissions":[{"Action":"deny","HTTP":{"Header":[{"Name":"x","Regex":"[äö]"}]}}]},
 			{"Name":"api","Permissions":[{"Action":"deny","HTTP":{"PathExact":"/admin"}},{"Action":"allow","HTTP":{"PathPrefix":"/"}}]}]}]`
-	always := []string{"differs permission 1 of the intention job => db", "differs intentions that restrict by method, host or regular expression: db"}
+	always := []string{"differs permission 1 of the intention job => db", "differs intentions that restrict by method, header or regular expression: db"}
 	for policy, want := range map[string][]string{
 		"deny":  append([]string{"differs requests that match no permission: job => db", "differs requests that match no permission: web => db"}, always...),
 		"allow": append([]string{"blocks requests that match no permission: job => db", "differs requests that match no permission: web => db"}, always...),

@@ -87,7 +87,7 @@ func checkHTTPMatch(m api.HTTPMatch) error {
 			return fmt.Errorf("Path, %s type match doesn't start with '/': %q", m.Path.Match, m.Path.Value)
 		}
 	case api.HTTPPathMatchRegularExpression:
-		return first(checkExpression("Path, value", m.Path.Value), match.CheckCharacters(m.Path.Value))
+		return first(checkExpression("Path, value", m.Path.Value), match.CheckCharacters(m.Path.Value), match.CheckEscapable(m.Path.Value))
 	default:
 		return errors.New("Path, match type should be one of exact, prefix, or regex")
 	}

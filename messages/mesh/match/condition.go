@@ -20,6 +20,16 @@ type HeaderCondition struct {
 	Value     Text
 	Invert    bool
 	OrMissing bool // with Invert: a request without the header also matches
+	// AnySeparator adds the lines that have the value under one of the name's HeaderAliases.
+	AnySeparator bool
+}
+
+// Aliases returns the other names under which the condition looks for the value.
+func (h HeaderCondition) Aliases() []string {
+	if !h.AnySeparator {
+		return nil
+	}
+	return HeaderAliases(h.Name)
 }
 
 // Condition describes the requests that a permission applies to, in a form that Envoy and Matcher evaluate alike.
@@ -62,8 +72,10 @@ func conditionOf(p *api.IntentionPermission, n Normalization, restricts bool) *C
 		if strings.HasPrefix(name, ":") {
 			name = lowerASCII(name)
 		}
-		missing := h.Invert && (value == Text{} || p.Action != api.IntentionActionAllow) // omitting a header must not avoid a deny
-		c.Headers = append(c.Headers, HeaderCondition{name, HeaderValue(name, value, restricts != h.Invert), h.Invert, missing})
+		againstCaller := restricts != h.Invert
+		header := HeaderCondition{Name: name, Value: HeaderValue(name, value, againstCaller), Invert: h.Invert, AnySeparator: againstCaller}
+		header.OrMissing = h.Invert && (value == Text{} || p.Action != api.IntentionActionAllow) // omitting a header must not avoid a deny
+		c.Headers = append(c.Headers, header)
 	}
 	return c
 }
@@ -103,7 +115,7 @@ func (c *Condition) Matcher() *Matcher {
 		m.path = func(path string) bool { return strings.ContainsAny(path, "%;") && matches(path) }
 	}
 	for _, h := range c.Headers {
-		m.headers = append(m.headers, headerMatcher{name: h.Name, invert: h.Invert, absent: h.OrMissing, fits: h.Value.rule()})
+		m.headers = append(m.headers, headerMatcher{name: h.Name, aliases: h.Aliases(), invert: h.Invert, absent: h.OrMissing, fits: h.Value.rule()})
 	}
 	return m
 }

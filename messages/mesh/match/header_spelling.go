@@ -26,6 +26,25 @@ func HeaderValue(name string, value Text, againstCaller bool) Text {
 	return Text{Regex: anyElement(value.widened())}
 }
 
+// maxNameSeparators limits the aliases of a header, because Envoy needs a matcher for each.
+const maxNameSeparators = 4
+
+// HeaderAliases returns the other names that a service may read as the same header. CGI, WSGI and Rack do not distinguish - from _.
+func HeaderAliases(name string) []string {
+	if strings.Count(name, "-")+strings.Count(name, "_") > maxNameSeparators {
+		return nil
+	}
+	names := []string{lowerASCII(name)}
+	for i, c := range []byte(name) {
+		if other := map[byte]string{'-': "_", '_': "-"}[c]; other != "" {
+			for _, n := range names {
+				names = append(names, n[:i]+other+n[i+1:])
+			}
+		}
+	}
+	return names[1:]
+}
+
 // widened converts a condition to a regular expression that counts against the caller.
 func (t Text) widened() string {
 	regex := cmp.Or(t.Regex, regexp.QuoteMeta(cmp.Or(t.Exact, t.Prefix, t.Suffix, t.Contains)))

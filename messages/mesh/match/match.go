@@ -39,11 +39,12 @@ type Matcher struct {
 }
 
 type headerMatcher struct {
-	name   string
-	invert bool
-	absent bool // a request without the header matches
-	joined bool // the lines of a repeated header are matched as one list
-	fits   func(value string) bool
+	name    string
+	aliases []string // see HeaderCondition
+	invert  bool
+	absent  bool // a request without the header matches
+	joined  bool // the lines of a repeated header are matched as one list
+	fits    func(value string) bool
 }
 
 // joinedHeaders are common list headers whose lines Envoy joins when it parses a request.
@@ -53,7 +54,13 @@ var joinedHeaders = []string{"accept", "accept-encoding", "cache-control", "via"
 func IsJoined(header string) bool { return slices.Contains(joinedHeaders, lowerASCII(header)) }
 
 // matches tests the lines of a repeated header separately unless they are joined, as Envoy does.
-func (h *headerMatcher) matches(values []string) bool {
+func (h *headerMatcher) matches(r *Request) bool {
+	for _, alias := range h.aliases {
+		if slices.ContainsFunc(r.Header.Values(alias), h.fits) {
+			return !h.invert
+		}
+	}
+	values := r.Header.Values(h.name)
 	switch {
 	case len(values) == 0:
 		return h.absent
@@ -74,7 +81,7 @@ func (m *Matcher) Matches(r *Request) bool {
 		return false
 	}
 	for _, h := range m.headers {
-		if !h.matches(r.Header.Values(h.name)) {
+		if !h.matches(r) {
 			return false
 		}
 	}
@@ -98,8 +105,8 @@ func ForRoute(match *api.ServiceRouteMatch) *Matcher {
 	http := match.HTTP
 	m := &Matcher{path: pathRule(http.PathExact, http.PathPrefix, http.PathRegex, http.CaseInsensitive), methods: http.Methods}
 	for _, h := range http.Header {
-		joined := IsJoined(h.Name)
-		m.headers = append(m.headers, headerMatcher{h.Name, h.Invert, h.Invert && h.Present, joined, textRule(text{present: h.Present, exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, regex: h.Regex})})
+		fits := textRule(text{present: h.Present, exact: h.Exact, prefix: h.Prefix, suffix: h.Suffix, regex: h.Regex})
+		m.headers = append(m.headers, headerMatcher{name: h.Name, invert: h.Invert, absent: h.Invert && h.Present, joined: IsJoined(h.Name), fits: fits})
 	}
 	for _, q := range http.QueryParam {
 		m.params = append(m.params, paramMatcher{q.Name, textRule(text{present: q.Present, exact: q.Exact, regex: q.Regex})})

@@ -88,12 +88,16 @@ func CheckCharacters(regex string) error {
 	return nil
 }
 
-// CheckPermissionCharacters is CheckCharacters for all regular expressions of a permission, which may be nil.
+// CheckPermissionCharacters is CheckCharacters for all regular expressions of a permission, which may be nil. If the permission restricts
+// requests, it includes CheckEscapable.
 func CheckPermissionCharacters(p *api.IntentionPermission) error {
 	if p == nil || p.HTTP == nil {
 		return nil
 	}
 	err := CheckCharacters(p.HTTP.PathRegex)
+	if p.Action != api.IntentionActionAllow || p.JWT != nil {
+		err = cmp.Or(err, CheckEscapable(p.HTTP.PathRegex))
+	}
 	for _, h := range p.HTTP.Header {
 		err = cmp.Or(err, CheckCharacters(valueOf(h).Regex))
 	}

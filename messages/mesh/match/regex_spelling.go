@@ -11,11 +11,19 @@ import (
 // of its program, and Envoy rejects a program with more than about 700,000 instructions.
 const maxEscapedSize = 10_000
 
+// CheckEscapable returns an error if a valid regular expression for a path is too large to also match escaped characters.
+func CheckEscapable(regex string) error {
+	if re, err := syntax.Parse(regex, syntax.Perl); err == nil && expandedSize(re) > maxEscapedSize {
+		return fmt.Errorf("the regular expression %.100q expands to over %d elements, too many to also match escaped paths: "+
+			"split it, or replace counted repetitions with + or *", regex, maxEscapedSize)
+	}
+	return nil
+}
+
 // regexSpellings makes each literal slash of a valid regular expression match any path separator, and each character or class match
 // its escapes.
 func regexSpellings(regex string) string {
-	re, err := syntax.Parse(regex, syntax.Perl)
-	small := err == nil && expandedSize(re) <= maxEscapedSize
+	small := CheckEscapable(regex) == nil // only a stored rule can be larger
 	tokens, folds := append(tokensOf(regex), "", "", ""), ignoresCase(regex)
 	var spelled strings.Builder
 	for i, digits := 0, 0; tokens[i] != ""; i++ { // digits counts the hex digits that a preceding % still needs

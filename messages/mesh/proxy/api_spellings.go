@@ -51,7 +51,7 @@ func pathRegex(regex string) api.HTTPPathMatch {
 }
 
 // withSpellings adds rules that deny the requests which a service could still read as those of a restricted rule: //admin,
-// /public/..;/admin, the method Post, or ?a=%31. Intentions use the same patterns, except for queries.
+// /public/..;/admin, the method Post, the header x_role, or ?a=%31. Intentions use the same patterns, except for queries.
 func (b *apiBuilder) withSpellings(rules []apiRule) (all []apiRule) {
 	n, lastRestricted := match.NormalizationOf(b.Mesh), -1
 	for i, r := range rules {
@@ -75,6 +75,7 @@ func (b *apiBuilder) withSpellings(rules []apiRule) (all []apiRule) {
 			all = append(all, denying(wide))
 		}
 		all = append(all, denyingQueries(wide)...)
+		all = append(all, denyingAliases(valid, wide.Path, rules)...)
 	}
 	return all
 }
@@ -100,6 +101,13 @@ func grantingMatch(m api.HTTPMatch) api.HTTPMatch {
 		m.Path.Value = match.NarrowCharacters(m.Path.Value)
 	}
 	m.Headers, m.Query = headerSpellings(m.Headers, false), slices.Clone(m.Query)
+	for _, h := range m.Headers {
+		if h.Invert {
+			for _, alias := range match.HeaderAliases(h.Name) {
+				m.Headers = append(m.Headers, api.HTTPHeaderMatch{Name: alias, Match: api.HTTPHeaderMatchPresent, Invert: true})
+			}
+		}
+	}
 	for i, q := range m.Query {
 		if q.Match == api.HTTPQueryMatchRegularExpression {
 			m.Query[i].Value = match.NarrowCharacters(q.Value)
@@ -118,6 +126,30 @@ func headerSpellings(headers []api.HTTPHeaderMatch, restricts bool) []api.HTTPHe
 		}
 	}
 	return headers
+}
+
+// denyingAliases returns the rules that deny the requests for a path in which one of a match's headers has another name. It skips a name
+// that has its own restricted rule.
+func denyingAliases(m api.HTTPMatch, path api.HTTPPathMatch, rules []apiRule) (all []apiRule) {
+	for i, h := range m.Headers {
+		for _, alias := range match.HeaderAliases(h.Name) {
+			renamed := m
+			renamed.Headers = slices.Clone(m.Headers)
+			renamed.Headers[i].Name = alias
+			hasRule := slices.ContainsFunc(rules, func(r apiRule) bool { return r.restricted() && isSameMatch(r.HTTPMatch, renamed) })
+			if !h.Invert && !hasRule {
+				all = append(all, denying(api.HTTPMatch{Path: path}, headerSpellings(renamed.Headers[i:i+1], true)...))
+			}
+		}
+	}
+	return all
+}
+
+func isSameMatch(a, b api.HTTPMatch) bool {
+	return a.Path == b.Path && a.Method == b.Method && slices.Equal(a.Query, b.Query) && slices.EqualFunc(a.Headers, b.Headers, func(x, y api.HTTPHeaderMatch) bool {
+		x.Name, y.Name = strings.ToLower(x.Name), strings.ToLower(y.Name)
+		return x == y
+	})
 }
 
 // denyingQueries returns the rules that deny the other spellings of a match's query.

@@ -25,6 +25,13 @@ func TestGatewayJWTHoldsForEverySpelling(t *testing.T) {
 		{protect(header("Host", "exact", "a.example", "")), "Host", []string{"a.example", "A.example", "a.example.:80"}, []string{"a.example.org"}},
 		{protect(header("X", "regex", "^admin$", "")), "X", []string{"admin", "guest, admin"}, []string{"guest", "admins"}},
 		{protect(header("X", "regex", "m[öü]ller", "")), "X", []string{"müller"}, []string{"miller"}},
+		{protect(header("X-Role", "exact", "admin", "")), "x_role", []string{"admin", "guest, admin"}, []string{"guest"}},
+		{protect(header("x-a_b", "present", "", "")), "x_a-b", []string{"1"}, nil},
+		{protect(header("x-a_b", "present", "", "")), "x_a", nil, []string{"1"}},
+		{
+			`{"Matches":[{` + header("x-role", "present", "", `,"Invert":true`) + `}],` + shop + `,{` + jwt + shop,
+			"x_role", []string{"admin"}, nil,
+		},
 		{protect(root + `"Query":[{"Name":"q","Match":"regex","Value":"m.ller"}]`), "query", []string{"q=miller", "q=müller"}, []string{"q=x", "r=müller"}},
 		{
 			`{"Matches":[{` + header("Host", "exact", "a.example", `,"Invert":true`) + `}],` + shop + `,{` + jwt + shop,
@@ -35,7 +42,7 @@ func TestGatewayJWTHoldsForEverySpelling(t *testing.T) {
 		for want, values := range map[bool][]string{false: c.denied, true: c.open} {
 			for _, value := range values {
 				parts := map[string]string{":method": "GET", "path": "//a/b", c.part: value}
-				headers := http.Header{":method": {parts[":method"]}, ":path": {parts["path"] + "?" + parts["query"]}, c.part: {value}}
+				headers := http.Header{":method": {parts[":method"]}, ":path": {parts["path"] + "?" + parts["query"]}, http.CanonicalHeaderKey(c.part): {value}}
 				r := &Request{Method: parts[":method"], Path: parts["path"], Query: match.ParseQuery(parts["query"]), Header: headers}
 				if got, err := e.policies.Allow(e.host, r, nil); got != want || err != nil {
 					t.Errorf("%s: the %s %q is allowed: %t, %v", c.rules, c.part, value, got, err)

@@ -147,7 +147,7 @@ func requestOf(c *match.Condition) fields {
 		conditions = append(conditions, fields{"url_path": fields{"path": path}})
 	}
 	for _, h := range c.Headers {
-		conditions = append(conditions, headerOf(h))
+		conditions = append(conditions, headerOrAliases(h))
 	}
 	if len(c.Methods) > 0 {
 		methods := strings.Join(c.Methods, "|")
@@ -160,6 +160,18 @@ func requestOf(c *match.Condition) fields {
 		return anything
 	}
 	return requests.all(conditions...)
+}
+
+// headerOrAliases translates a condition on a header and its aliases.
+func headerOrAliases(h match.HeaderCondition) fields {
+	var aliases []fields
+	for _, alias := range h.Aliases() {
+		aliases = append(aliases, headerOf(match.HeaderCondition{Name: alias, Value: h.Value}))
+	}
+	if h.Invert && len(aliases) > 0 {
+		return requests.all(headerOf(h), requests.except(requests.one(aliases...)))
+	}
+	return requests.one(append([]fields{headerOf(h)}, aliases...)...)
 }
 
 func headerOf(h match.HeaderCondition) fields {
