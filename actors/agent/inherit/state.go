@@ -30,7 +30,7 @@ func serversOf(pool *messages.PoolView, advertised func(messages.Member) default
 	return all
 }
 
-// complete replaces the unknown policies of a with those of b.
+// complete replaces a's unknown policies with b's.
 func complete(a, b defaults.Servers) defaults.Servers {
 	if a.ACL == defaults.Unknown {
 		a.ACL = b.ACL

@@ -18,7 +18,7 @@ func KeepNewer(to *state.Amendment, running, saved *state.View) bool {
 		return false
 	}
 	// A snapshot record cannot delete, so each saved root is overwritten with an expired copy of the active one, which the leader prunes,
-	// and each saved key with an empty one. The running CA's records come last, and replace those with the same ID.
+	// and each saved key with an empty one. The running CA's records come last, and replace any record with the same ID.
 	for _, r := range was.Roots {
 		expired := *is.Active()
 		expired.ID, expired.Active, expired.RotatedOutAt = r.ID, false, time.Unix(1, 0)
