@@ -2,9 +2,10 @@ package certs
 
 import (
 	"crypto/x509"
-	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/actors/lib/agentca"
 )
 
 // implyHostname keeps a client agent's certificate from passing as a server's if verify_server_hostname is not set. Its holder could
@@ -30,8 +31,7 @@ func (s *section) checkNotClient(peer *x509.Certificate) error {
 	if !s.rejectsClients || !isOnlyForClients(peer) || s.cert != nil && s.cert.Leaf.Equal(peer) {
 		return nil
 	}
-	return fmt.Errorf("the certificate of %s is for a client; give that server a certificate from `consul tls cert create -server`, "+
-		"or set verify_server_hostname = false on this agent", peer.DNSNames[0])
+	return agentca.ErrClientCertificate
 }
 
 // isOnlyForClients reports whether a certificate has a name from `consul tls cert create -client` or -cli, and no server name.

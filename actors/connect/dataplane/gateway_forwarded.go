@@ -14,10 +14,11 @@ func (x *exchange) setForwarded() {
 	}
 	remote, _ := netip.ParseAddrPort(x.r.RemoteAddr) // gateways listen only on TCP
 	h, client := x.r.Header, remote.Addr().Unmap().WithZone("")
-	if !x.plan.Forwarding.Trusts(client) {
-		for _, name := range proxy.ForwardedHeaders {
-			delete(h, name)
-		}
+	trusted := x.plan.Forwarding.Trusts(client)
+	for _, name := range proxy.RemovedHeaders(trusted) {
+		delete(h, name)
+	}
+	if !trusted {
 		if h.Set("X-Forwarded-Proto", "http"); x.from.secure {
 			h.Set("X-Forwarded-Proto", "https")
 		}

@@ -35,6 +35,10 @@ const DefaultDomain = "consul"
 // machines whose clocks are behind.
 const backdate = time.Minute
 
+// ErrClientCertificate means that a server has presented a certificate that is only for clients.
+var ErrClientCertificate = errors.New("its certificate is for a client; give that server one from `consul tls cert create -server`, " +
+	"or set verify_server_hostname = false on this agent")
+
 // ServerName returns the name that is in the certificate of every server of a
 // datacenter.
 func ServerName(datacenter, domain string) string {

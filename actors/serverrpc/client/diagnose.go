@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/platform"
@@ -86,6 +87,8 @@ func classify(err error) (cause statusrpc.Cause, detail string) {
 		return condition.TLSMismatch, invalid.Error()
 	case errors.As(err, &name):
 		return condition.TLSMismatch, name.Error()
+	case errors.Is(err, agentca.ErrClientCertificate):
+		return condition.TLSMismatch, agentca.ErrClientCertificate.Error()
 	case alert && strings.Contains(op.Err.Error(), "certificate"):
 		return condition.CertificateRejected, op.Error()
 	case alert:

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/agentca"
 	"github.com/actor-consul/consul/actors/lib/agentca/catest"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
@@ -46,6 +47,8 @@ func TestDiagnose(t *testing.T) {
 	early := &tls.Config{RootCAs: ca.Config(catest.Files{}).RootCAs, ServerName: "server.dc1.consul"}
 	otherDomain := early.Clone()
 	early.Time, otherDomain.ServerName = func() time.Time { return time.Unix(1, 0) }, "server.dc1.example"
+	wantsServer := ca.Config(ca.Client())
+	wantsServer.VerifyConnection = func(tls.ConnectionState) error { return agentca.ErrClientCertificate }
 	for name, tt := range map[string]struct {
 		conf        *tls.Config
 		uncertified bool
@@ -57,6 +60,7 @@ func TestDiagnose(t *testing.T) {
 		"old_certificate":     {ca.Config(old.Client()), false, condition.CertificateRejected},
 		"wrong_clock":         {early, false, condition.ServerCertificateInvalid},
 		"other_domain":        {otherDomain, false, condition.TLSMismatch},
+		"client_as_server":    {wantsServer, false, condition.TLSMismatch},
 		"no_tls":              {nil, false, condition.TLSMismatch},
 	} {
 		conf := func(string) (*tls.Config, error) { return tt.conf, nil }

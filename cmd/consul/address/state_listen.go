@@ -20,12 +20,13 @@ func Listen(locals []Local, defaults []netip.Addr, advertised ...netip.Addr) ([]
 			continue
 		}
 		target, ok := natTarget(locals, defaults, a)
-		if !slices.ContainsFunc(locals, Local.isPublic) && (ok || IsPublic(a)) {
+		online := ok && target.Addr.Is4() == a.Is4()
+		if !slices.ContainsFunc(locals, Local.isPublic) && (online || IsPublic(a)) {
 			return nil, nil
 		}
 		if !ok || !IsPublic(a) {
-			return nil, fmt.Errorf("this host does not have the advertised address %s, and the cluster ports do not open on all addresses because "+
-				`one may be public; start the agent once that network is up, or protect the ports with a firewall and add bind_addr = "0.0.0.0"`, a)
+			return nil, fmt.Errorf("this host does not have the advertised address %s, and opening the cluster ports on all addresses could "+
+				`make them public; correct the address, start the agent once its network is up, or protect the ports with a firewall and add bind_addr = "0.0.0.0"`, a)
 		}
 		first = append(first, target)
 	}

@@ -19,6 +19,7 @@ func TestListen(t *testing.T) {
 		"nat":              {public + docker + eth + second, "198.51.100.7", "[10.0.0.5 127.0.0.1 172.17.0.1 192.168.1.20]"},
 		"nat_or_floating":  {eth, "192.168.1.99", wildcard},
 		"booting":          {docker, "192.168.1.20", rejected},
+		"booting_with_ula": {ula, "192.168.1.20", rejected},
 		"booting_with_nat": {docker, "198.51.100.7", wildcard},
 		"vpn_down":         {public + eth, "10.8.0.2", rejected},
 		"network_down":     {public + docker, "10.8.0.2", rejected},

@@ -258,7 +258,7 @@ func (r modelRequest) values(rule api.IntentionHTTPHeaderPermission, against boo
 		}
 	}
 	for _, header := range r.headers {
-		if strings.EqualFold(header.name, rule.Name) || against && cgiName(header.name) == cgiName(rule.Name) {
+		if strings.EqualFold(header.name, rule.Name) || against && strings.EqualFold(strings.ReplaceAll(header.name, "_", "-"), rule.Name) {
 			if values = append(values, header.value); against {
 				values = append(values, strings.Split(header.value, ", ")...)
 			}
@@ -266,9 +266,6 @@ func (r modelRequest) values(rule api.IntentionHTTPHeaderPermission, against boo
 	}
 	return values
 }
-
-// cgiName returns the name under which a CGI program sees a header.
-func cgiName(header string) string { return strings.ToUpper(strings.ReplaceAll(header, "-", "_")) }
 
 var upperASCII = regexp.MustCompile(`[A-Z]`)
 

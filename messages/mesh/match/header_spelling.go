@@ -26,19 +26,20 @@ func HeaderValue(name string, value Text, againstCaller bool) Text {
 	return Text{Regex: anyElement(value.widened())}
 }
 
-// maxNameSeparators limits the aliases of a header, because Envoy needs a matcher for each.
-const maxNameSeparators = 4
+// maxDashes limits the aliases of a header, because Envoy needs a matcher for each.
+const maxDashes = 4
 
-// HeaderAliases returns the other names that a service may read as the same header. CGI, WSGI and Rack do not distinguish - from _.
+// HeaderAliases returns the other names that a service may read as the same header: CGI, WSGI and Rack take _ for -. The reverse is
+// omitted, so that a deny on x_user can guard the honest header x-user.
 func HeaderAliases(name string) []string {
-	if strings.Count(name, "-")+strings.Count(name, "_") > maxNameSeparators {
+	if strings.Count(name, "-") > maxDashes {
 		return nil
 	}
 	names := []string{lowerASCII(name)}
 	for i, c := range []byte(name) {
-		if other := map[byte]string{'-': "_", '_': "-"}[c]; other != "" {
+		if c == '-' {
 			for _, n := range names {
-				names = append(names, n[:i]+other+n[i+1:])
+				names = append(names, n[:i]+"_"+n[i+1:])
 			}
 		}
 	}

@@ -75,7 +75,12 @@ func (b *apiBuilder) withSpellings(rules []apiRule) (all []apiRule) {
 			all = append(all, denying(wide))
 		}
 		all = append(all, denyingQueries(wide)...)
-		all = append(all, denyingAliases(valid, wide.Path, rules)...)
+		for _, renamed := range renamedMatches(valid) {
+			if !slices.ContainsFunc(rules, func(own apiRule) bool { return own.restricted() && isSameMatch(own.HTTPMatch, renamed) }) {
+				wide = restrictingMatch(renamed, n)
+				all = append(append(all, denying(wide)), denyingQueries(wide)...)
+			}
+		}
 	}
 	return all
 }
@@ -128,21 +133,26 @@ func headerSpellings(headers []api.HTTPHeaderMatch, restricts bool) []api.HTTPHe
 	return headers
 }
 
-// denyingAliases returns the rules that deny the requests for a path in which one of a match's headers has another name. It skips a name
-// that has its own restricted rule.
-func denyingAliases(m api.HTTPMatch, path api.HTTPPathMatch, rules []apiRule) (all []apiRule) {
+// maxRenamed limits the result of renamedMatches, because each match becomes a route.
+const maxRenamed = 32
+
+// renamedMatches returns the copies of a match in which some of the required headers have one of their aliases.
+func renamedMatches(m api.HTTPMatch) []api.HTTPMatch {
+	all := []api.HTTPMatch{m}
 	for i, h := range m.Headers {
-		for _, alias := range match.HeaderAliases(h.Name) {
-			renamed := m
-			renamed.Headers = slices.Clone(m.Headers)
-			renamed.Headers[i].Name = alias
-			hasRule := slices.ContainsFunc(rules, func(r apiRule) bool { return r.restricted() && isSameMatch(r.HTTPMatch, renamed) })
-			if !h.Invert && !hasRule {
-				all = append(all, denying(api.HTTPMatch{Path: path}, headerSpellings(renamed.Headers[i:i+1], true)...))
+		aliases := match.HeaderAliases(h.Name)
+		if h.Invert || len(all)*(len(aliases)+1) > maxRenamed {
+			continue
+		}
+		for _, renamed := range all {
+			for _, alias := range aliases {
+				renamed.Headers = slices.Clone(renamed.Headers)
+				renamed.Headers[i].Name = alias
+				all = append(all, renamed)
 			}
 		}
 	}
-	return all
+	return all[1:]
 }
 
 func isSameMatch(a, b api.HTTPMatch) bool {

@@ -26,8 +26,10 @@ func TestGatewayJWTHoldsForEverySpelling(t *testing.T) {
 		{protect(header("X", "regex", "^admin$", "")), "X", []string{"admin", "guest, admin"}, []string{"guest", "admins"}},
 		{protect(header("X", "regex", "m[öü]ller", "")), "X", []string{"müller"}, []string{"miller"}},
 		{protect(header("X-Role", "exact", "admin", "")), "x_role", []string{"admin", "guest, admin"}, []string{"guest"}},
-		{protect(header("x-a_b", "present", "", "")), "x_a-b", []string{"1"}, nil},
-		{protect(header("x-a_b", "present", "", "")), "x_a", nil, []string{"1"}},
+		{protect(header("x-a-b", "present", "", "")), "x_a-b", []string{"1"}, nil},
+		{protect(header("x_a", "present", "", "")), "x-a", nil, []string{"1"}},
+		{protect(`"Method":"POST",` + header("x-a", "present", "", "")), "x_a", nil, []string{"1"}},
+		{protect(root + `"Headers":[{"Name":"x-a","Match":"present"},{"Name":"x-b","Match":"present"}]`), "x_a", nil, []string{"1"}},
 		{
 			`{"Matches":[{` + header("x-role", "present", "", `,"Invert":true`) + `}],` + shop + `,{` + jwt + shop,
 			"x_role", []string{"admin"}, nil,

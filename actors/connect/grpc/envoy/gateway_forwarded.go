@@ -26,13 +26,13 @@ func withForwarding(chains []*listenerv3.FilterChain, f *proxy.Forwarding, versi
 	case unsupported != nil:
 		return nil, unsupported // it would keep the headers that clients forge
 	case f.AppendOnly:
-		return appendingClient(chains, nil)
+		return appendingClient(chains, proxy.RemovedHeaders(true))
 	}
-	others, err := appendingClient(chains, proxy.ForwardedHeaders)
+	others, err := appendingClient(chains, proxy.RemovedHeaders(false))
 	if err != nil || len(f.Trusted) == 0 {
 		return others, err
 	}
-	proxies, err := appendingClient(chains, nil)
+	proxies, err := appendingClient(chains, proxy.RemovedHeaders(true))
 	if err != nil {
 		return nil, err
 	}
