@@ -141,6 +141,9 @@ func (r *Resolver) down(allow bool) acl.Rights {
 	if r.cfg.Remote.Blocked != nil {
 		cause = cmp.Or(r.cfg.Remote.Blocked(), cause)
 	}
+	if r.cfg.Inherited.Load().ACLPending { // `consul join` is denied like any other request
+		cause = fmt.Errorf("%w. Until it has learned the servers' default policy, this agent can join only through retry_join", cause)
+	}
 	err := unchecked(cause.Error())
 	if allow {
 		return &acl.Grant{Rights: r.compileAll(nil, r.options()).Rights(), Accessor: endpoint.DownAccessor, Unchecked: err}
