@@ -44,12 +44,12 @@ const boundaryBase = `server = true  data_dir = "/nonexistent/consul"  bind_addr
 
 // stricter lists the cases that pass Consul's validation but not ours, with the reason.
 var stricter = map[string]string{
-	`acl.default_policy = ""`:        "Consul fails at startup",
 	`acl.down_policy = ""`:           "Consul fails at startup",
 	`log_level = ""`:                 "Consul fails at startup",
 	`protocol = 2000000000`:          "Consul fails at startup",
 	`raft_snapshot_interval = "-1s"`: "Consul fails at startup",
 
+	`acl.enabled = true`:   "a server also needs acl.default_policy; Consul would allow everything",
 	`audit.enabled = true`: "the community edition ignores the key; here an audit log without a sink would silently be missing",
 	`data_dir = ""`:        "HashiCorp's builds reject it; some forks default to /data",
 	`domain = ""`:          "the agent would be authoritative for the root zone",
