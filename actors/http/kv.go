@@ -73,13 +73,6 @@ var (
 
 // kvRead answers GET: it lists keys, reads all or the changed entries below a prefix, or reads one entry.
 func kvRead(r *request) (*answer, error) {
-	if hasExtraSlash(r) && !r.has("since") {
-		return kvReadWithSlash(r)
-	}
-	return kvReadExact(r)
-}
-
-func kvReadExact(r *request) (*answer, error) {
 	switch {
 	case r.has("since"):
 		return kvChanges(r)
@@ -159,6 +152,9 @@ func deleteArgs(r *request, args *wire.KVSRequest) error {
 	args.Op = wire.KVDelete
 	args.DirEnt.Key = r.pathSuffix
 	switch {
+	case r.flag("recurse") && r.onlySlashes: // as in "/v1/kv/$UNSET/?recurse"
+		return newError(http.StatusBadRequest,
+			"the prefix has only slashes; use /v1/kv/?recurse to delete every key, or /v1/kv/%2F?recurse for the keys that begin with a slash")
 	case r.flag("recurse"):
 		args.Op = wire.KVDeleteTree
 		return nil

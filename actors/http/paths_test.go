@@ -17,7 +17,8 @@ func TestFindURL(t *testing.T) {
 	tests := []struct{ path, route, suffix string }{
 		{"/v1/kv/a", "/v1/kv/", "a"},
 		{"/v1/kv/foo//bar", "/v1/kv/", "foo//bar"},
-		{"/v1/kv//a/./../b/", "/v1/kv/", "/a/./../b/"},
+		{"/v1/kv//a/./../b/", "/v1/kv/", "a/./../b/"},
+		{"/v1/kv//%2Fa", "/v1/kv/", "/a"},
 		{"//v1/kv/k", "/v1/kv/", "k"},
 		{"//v1///kv/a//b", "/v1/kv/", "a//b"},
 		{"//v1//status//leader", "/v1/status/leader", ""},
@@ -100,37 +101,6 @@ func TestBlockedPaths(t *testing.T) {
 	for _, target := range []string{"/v1/session/list", "/v1//session/list", "//v1/session//list", "/v1/session%2Flist"} {
 		if got := statusAndBody(call(a, "GET", target, "")); got != "403 Endpoint is blocked by agent configuration" {
 			t.Errorf("%s: %s", target, got)
-		}
-	}
-}
-
-func TestKeysWithLeadingSlash(t *testing.T) {
-	a := newTestAgent(t).api(t)
-	for _, step := range []struct{ request, want string }{
-		{"GET /?recurse", "404 "},
-		{"PUT app/port plain", "200 true"},
-		{"GET /?recurse", "307 /v1/kv/?recurse"},
-		{"GET //?keys&stale", "307 /v1/kv/?keys&stale"},
-		{"GET /app/?recurse&index=99", "307 /v1/kv/app/?recurse&index=99"},
-		{"GET /app/port?raw", "307 /v1/kv/app/port?raw"},
-		{"GET /app", "404 "},
-		{"GET /", "404 "},
-		{"GET %2Fapp/port", "404 "},
-		{"DELETE /app/port", "200 true"},
-		{"PUT /app/port slash", "200 true"},
-		{"GET /app/port?raw", "200 slash"},
-		{"GET /?keys", `200 ["/app/port"]`},
-		{"PUT other plain", "200 true"},
-		{"GET /other", "404 "},
-		{"GET /oth?keys", "404 "},
-		{"DELETE /?recurse", "200 true"},
-		{"DELETE /?recurse", "200 true"},
-		{"GET app/port?raw", "200 plain"},
-	} {
-		words := append(strings.Fields(step.request), "")
-		response := call(a, words[0], "/v1/kv/"+words[1], words[2])
-		if got := statusAndBody(response) + response.Header().Get("Location"); got != step.want {
-			t.Errorf("%s: got %q, want %q", step.request, got, step.want)
 		}
 	}
 }

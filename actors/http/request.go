@@ -27,6 +27,7 @@ type request struct {
 	api           *api
 	out           *writer
 	pathSuffix    string     // the path after that of the route: a/b for /v1/kv/a/b
+	onlySlashes   bool       // the client sent nothing but slashes after the route, and pathSuffix is empty
 	query         url.Values // set by parse
 	body          []byte     // set by readBody
 	route         *route     // set by setPath
@@ -79,6 +80,7 @@ func (r *request) parse() error {
 // check of its start, such as that of http_config.block_endpoints, also holds for /v1//session.
 func (r *request) setPath(rt *route, suffix string) {
 	r.route, r.pathSuffix = rt, suffix
+	r.onlySlashes = suffix == "" && strings.HasSuffix(r.URL.Path, "//")
 	if rest, ok := strings.CutPrefix(r.URL.Path, rt.path); !ok || rest != suffix {
 		u := *r.URL
 		u.Path, u.RawPath = rt.path+suffix, ""

@@ -144,12 +144,22 @@ func (t routeTable) findURL(u *url.URL) (rt *route, pathSuffix string, ok bool) 
 		// The path with another byte for each escaped slash. It is as long as u.Path.
 		escaped := strings.NewReplacer("%2F", "%00", "%2f", "%00").Replace(u.RawPath)
 		if path, err := url.PathUnescape(escaped); err == nil && len(path) == len(u.Path) {
-			if rt, rest, ok := t.find(t.withoutRepeatedSlashes(path)); ok {
+			if rt, rest, ok := t.findMerged(path); ok {
 				return rt, u.Path[len(u.Path)-len(rest):], true
 			}
 		}
 	}
-	return t.find(t.withoutRepeatedSlashes(u.Path))
+	return t.findMerged(u.Path)
+}
+
+// findMerged is like find, but ignores repeated slashes in the route, and slashes before a key. Clients append "/app" to /v1/kv/, which
+// Consul redirects to the key app.
+func (t routeTable) findMerged(path string) (rt *route, pathSuffix string, ok bool) {
+	rt, pathSuffix, ok = t.find(t.withoutRepeatedSlashes(path))
+	if ok && rt.path == "/v1/kv/" {
+		pathSuffix = strings.TrimLeft(pathSuffix, "/")
+	}
+	return rt, pathSuffix, ok
 }
 
 // withoutRepeatedSlashes returns a path with one slash for several, up to the end of the route. A
