@@ -52,7 +52,7 @@ func pathParameters() map[string]parameter {
 		"datacenter":  text("The datacenter name."),
 		"gateway":     text("The gateway's service name."),
 		"id":          text("The object's ID."),
-		"key":         text("The key or key prefix. Slashes may be sent as they are or as `%2F`. An empty prefix selects all keys."),
+		"key":         text("The key or key prefix. Slashes may be sent as they are or as `%2F`, but a leading one is ignored unless it is escaped. An empty prefix selects all keys."),
 		"kind":        text("The config entry kind, such as `service-defaults`."),
 		"name":        text("The object's name."),
 		"node":        text("The node name."),
@@ -167,7 +167,7 @@ func queryParameters() map[string]parameter { //nolint:funlen // a table
 		"servicename":  text("Selects tokens with this service identity."),
 		"expanded":     marker("Includes the token's policies and roles."),
 		"resource":     text("The ACL resource, such as `key`.").required(),
-		"access":       text("The access level, such as `read`.").required(),
+		"access":       text("The access level, such as `read`. For keys, `read-prefix` and `write-prefix` cover every key with a prefix.").required(),
 		"explain.name": text("The name of the key, node, service or other object."),
 		"accessor":     text("The accessor ID of the token to explain. The default is the request's token."),
 	}

@@ -17,8 +17,7 @@ type exported struct {
 	Value []byte `json:"value"` // in base64
 }
 
-// exportFolder sends the keys of a folder as consul kv export writes them. With ACLs, an empty export is an error: the API does not
-// tell an anonymous client that keys are hidden, and only a folder with keys has the link.
+// exportFolder sends the keys of a folder as consul kv export writes them. It fails unless the export is complete.
 func exportFolder(r *pageRequest) (any, error) {
 	r.newest = true
 	_, name := kvTarget(r.http)
@@ -26,17 +25,19 @@ func exportFolder(r *pageRequest) (any, error) {
 	if err := r.read(&found, "/v1/kv/", printablePrefix(name), "recurse", ""); err != nil && !notFound(err) {
 		return nil, err
 	}
+	if hidden, err := r.mayHideKeys(name, len(found)); err != nil {
+		return nil, err
+	} else if hidden {
+		return nil, &Problem{
+			Status: http.StatusForbidden, Title: "The export would be incomplete", Login: true,
+			Text:   "ACLs hide keys that may exist under this prefix. To export only the others, use consul kv export -allow-partial.",
+			Remedy: "Log in with another token, or add this rule to one of your policies:", Code: fmt.Sprintf(`key_prefix %q { policy = "read" }`, name),
+		}
+	}
 	all := []exported{}
 	for _, e := range found {
 		if strings.HasPrefix(e.Key, name) {
 			all = append(all, exported{e.Key, e.Flags, append([]byte{}, e.Value...)})
-		}
-	}
-	if len(all) == 0 && r.ui.cfg.ACLs {
-		return nil, &Problem{
-			Status: http.StatusNotFound, Title: "No keys to export", Login: true,
-			Text:   "This prefix is empty, or ACLs hide every key in it.",
-			Remedy: "Log in with another token, or add this rule to one of your policies:", Code: fmt.Sprintf(`key_prefix %q { policy = "read" }`, name),
 		}
 	}
 	text, err := json.MarshalIndent(all, "", "\t")
@@ -48,6 +49,17 @@ func exportFolder(r *pageRequest) (any, error) {
 		file = "kv"
 	}
 	return &download{name: file + ".json", contentType: "application/json", bytes: append(text, '\n')}, nil
+}
+
+// mayHideKeys reports whether ACLs may have filtered the list of a prefix. For an anonymous client or an empty list, the
+// response does not say, so the rules decide.
+func (r *pageRequest) mayHideKeys(prefix string, listed int) (bool, error) {
+	if r.hidden || !r.ui.cfg.ACLs || r.secret != "" && listed > 0 {
+		return r.hidden, nil
+	}
+	var verdict wire.ACLExplanation
+	err := r.read(&verdict, "/v1/acl/explain", "", "resource", "key", "access", "read-prefix", "name", prefix)
+	return !verdict.Allowed, err
 }
 
 // importView is the form for a file, and then the question before its keys are written.

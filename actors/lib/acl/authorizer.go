@@ -209,8 +209,8 @@ func (a *Authorizer) check(r Right) (allowed bool, by grant) {
 		by = s.findAny(need)
 	case set != keySet && r.Access != Read && r.Access != Write:
 		return false, grant{}
-	case r.Access == WritePrefix:
-		by = s.findBelow(r.Name)
+	case r.Access == ReadPrefix, r.Access == WritePrefix:
+		by = s.findBelow(r.Name, need)
 	case r.Access == ListPrefix && !a.opts.KeyList:
 		return true, grant{}
 	case set == intentionSet && r.Name == "*" && need == writable:

@@ -250,6 +250,15 @@ func expect(t *testing.T, a *acl.Authorizer, allowed, refused string) {
 	}
 }
 
+func TestReadPrefix(t *testing.T) {
+	a := policies(t, acl.Options{}, `key_prefix "a/" { policy = "read" } key "a/b/c" { policy = "deny" } key_prefix "a/d/" { policy = "write" }`)
+	for prefix, want := range map[string]bool{"": false, "a/": false, "a/b/": false, "a/d": true, "a/e/": true, "b/": false} {
+		if got := a.Allows(acl.Right{Resource: acl.KeyResource, Access: acl.ReadPrefix, Name: prefix}); got != want {
+			t.Errorf("reading every key under %q is allowed: %t", prefix, got)
+		}
+	}
+}
+
 // TestListPrefix checks that a list of keys needs the level "list" only if the agent is
 // configured so.
 func TestListPrefix(t *testing.T) {

@@ -39,6 +39,9 @@ const (
 	List  Access = "list"  // list the keys below a prefix; includes read
 	Write Access = "write" // includes read and list
 
+	// ReadPrefix reads everything below a prefix of keys. Consul has no such access.
+	ReadPrefix Access = "read-prefix"
+
 	// WritePrefix changes everything below a prefix of keys.
 	WritePrefix Access = "write-prefix"
 
@@ -61,7 +64,7 @@ type Right struct {
 }
 
 // ParseRight returns the right that a client names, or an error with the words of Consul. The access
-// is read, write, and for keys also list and write-prefix, in any case.
+// is read, write, and for keys also list, read-prefix and write-prefix, in any case.
 func ParseRight(resource, access, name string) (Right, error) {
 	r := Right{Resource(resource), Access(strings.ToLower(access)), name}
 	if setOf(r.Resource) < 0 {
@@ -70,7 +73,7 @@ func ParseRight(resource, access, name string) (Right, error) {
 	switch r.Access {
 	case Read, Write:
 		return r, nil
-	case List, WritePrefix:
+	case List, ReadPrefix, WritePrefix:
 		if r.Resource == KeyResource {
 			return r, nil
 		}
@@ -98,7 +101,7 @@ func (r Right) describe(quote string) string {
 		access = Write
 	case ListPrefix:
 		access = List
-	case ReadAll:
+	case ReadAll, ReadPrefix:
 		access = Read
 	case WriteAny:
 		return quote + string(r.Resource) + ":" + string(Write) + quote + ` on "any ` + string(r.Resource) + `"`

@@ -21,7 +21,7 @@ func gradeOf(a Access) grade {
 	switch a {
 	case Deny:
 		return denied
-	case Read, ReadAll:
+	case Read, ReadPrefix, ReadAll:
 		return readable
 	case List, ListPrefix:
 		return listable
@@ -153,13 +153,13 @@ func (s *ruleset) findPrefix(name string, i int, found bool) grant {
 	return grant{}
 }
 
-// findBelow returns the rule that decides whether everything below a prefix may be written: the
+// findBelow returns the rule that decides whether everything below a prefix may be accessed at a grade: the
 // first rule below it that forbids it, else the rule for the longest prefix. An exact rule for
 // the prefix itself gives no right to what is below it.
-func (s *ruleset) findBelow(prefix string) grant {
+func (s *ruleset) findBelow(prefix string, need grade) grant {
 	i, found := s.search(prefix)
 	base := s.findPrefix(prefix, i, found)
-	if base.grade != noGrade && base.grade != writable {
+	if base.grade != noGrade && base.grade < need {
 		return base
 	}
 	for _, e := range s.entries[i:] {
@@ -167,7 +167,7 @@ func (s *ruleset) findBelow(prefix string) grant {
 			break
 		}
 		for _, g := range []grant{e.exact, e.prefix} {
-			if g.grade != noGrade && g.grade != writable {
+			if g.grade != noGrade && g.grade < need {
 				return g
 			}
 		}
