@@ -44,22 +44,22 @@ func TestFilteredList(t *testing.T) {
 	}
 }
 
-func TestExportThatMayBeIncomplete(t *testing.T) {
+func TestKeyListThatMayBeIncomplete(t *testing.T) {
 	for _, tt := range []struct {
-		command, policy, token string
-		warns                  bool
+		flag, policy, token string
+		warns               bool
 	}{
-		{"kv export", "deny", "", true},
-		{"kv export", "deny", "some", false},
-		{"kv export", "allow", "", false},
-		{"kv get", "deny", "", false},
+		{"-recurse", "deny", "", true},
+		{"-recurse", "deny", "some", false},
+		{"-recurse", "allow", "", false},
+		{"-recurse=false", "deny", "", false},
 	} {
 		agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("X-Consul-Default-ACL-Policy", tt.policy)
 			w.Write([]byte(`[{"Key": "a", "Value": "YjE="}]`)) //nolint:errcheck // the client reports a failure
 		}))
 		ui := hcli.NewMockUi()
-		status := commands[tt.command](ui).Run([]string{"-http-addr=" + agent.URL, "-token=" + tt.token, "a"})
+		status := commands["kv get"](ui).Run([]string{tt.flag, "-http-addr=" + agent.URL, "-token=" + tt.token, "a"})
 		agent.Close()
 		if got := ui.ErrorWriter.String(); status != 0 || (got != "") != tt.warns {
 			t.Errorf("%+v: exit status %d, stderr %q", tt, status, got)

@@ -121,6 +121,8 @@ func (c *Base) Parse(args []string, least, most int) (operands []string, ok bool
 		err = fmt.Errorf("takes only %s, but was also given %q: flags must come first", c.Operands, operands[most])
 	case most > 0 && len(operands) > most:
 		err = fmt.Errorf("takes only %s, but was also given %q", c.Operands, operands[most])
+	default:
+		err = CommandSelectors[c.Name].check(c.Flags, operands)
 	}
 	if err != nil {
 		c.UsageError(err)

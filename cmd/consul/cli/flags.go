@@ -107,6 +107,14 @@ func IsGiven(flags *flag.FlagSet, name string) bool {
 	return found
 }
 
+// CheckModifyIndex returns an error if a write has -modify-index, but would not check it. A wrapper may pass -cas=false -modify-index=0.
+func CheckModifyIndex(flags *flag.FlagSet, cas bool, index uint64) error {
+	if !cas && (index != 0 || IsGiven(flags, "modify-index") && !IsGiven(flags, "cas")) {
+		return errors.New("-modify-index needs -cas; without it, the write would not check the index")
+	}
+	return nil
+}
+
 // onlyDefault is the value of -namespace or -partition, and holds the flag's name. It accepts only the default.
 type onlyDefault string
 

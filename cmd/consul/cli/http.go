@@ -93,7 +93,7 @@ func (c *HTTPCommand) Connect(cfg *api.Config) (agent *api.Client, ok bool) {
 		c.Failed("Error connecting to Consul agent: %s", err)
 		return nil, false
 	}
-	cfg.HttpClient.Transport = &NoticingTransport{Next: cfg.HttpClient.Transport, UI: c.UI, PrintsKeys: c.Name == "kv export" || c.Name == "kv get"}
+	cfg.HttpClient.Transport = &NoticingTransport{Next: cfg.HttpClient.Transport, UI: c.UI, PrintsKeys: c.Name == "kv get"}
 	return agent, true
 }
 

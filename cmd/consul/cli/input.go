@@ -44,13 +44,13 @@ func ReadInto(path string, v any) error {
 	return nil
 }
 
-// KeyOf returns the key or prefix in the first operand, or "" if there is none. It removes a
-// leading slash: keys have none, but users often type one.
+// KeyOf returns the key or prefix in the first operand, or "" if there is none. It removes
+// leading slashes, as the HTTP API does.
 func KeyOf(operands []string) string {
 	if len(operands) == 0 {
 		return ""
 	}
-	return strings.TrimPrefix(operands[0], "/")
+	return strings.TrimLeft(operands[0], "/")
 }
 
 // MaxOperand limits the data of a single write. A larger one would not fit in an entry of the Raft log.

@@ -77,9 +77,12 @@ func (k aclKind) id(acl *api.ACL, given string) (string, error) {
 
 // match returns the ID of the object that has the name, or else of the only one whose ID begins with it.
 func (k aclKind) match(all []api.ACLLink, given string) (string, error) {
+	if given == "" { // it is a prefix of every ID
+		return "", fmt.Errorf("The %s ID is empty; check for an unset variable", k.word)
+	}
 	var found []string
 	for _, o := range all {
-		if o.Name == given && given != "" {
+		if o.Name == given {
 			return o.ID, nil
 		}
 		if strings.HasPrefix(o.ID, given) {

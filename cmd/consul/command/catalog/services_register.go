@@ -132,6 +132,9 @@ func (c *servicesRegisterCommand) fromFlags(files []string) (*wire.ServiceDefini
 	if err != nil {
 		return nil, err
 	}
+	if hostPort, err := serviceAddress(c.address); err == nil && hostPort.Port != 0 {
+		return nil, fmt.Errorf("-address has a port, so DNS clients and proxies could not use it; write -address=%s -port=%d", hostPort.Address, hostPort.Port)
+	}
 	d := &wire.ServiceDefinition{
 		Kind: wire.ServiceKind(c.kind), ID: c.id, Name: c.name, Address: c.address, Port: c.port,
 		SocketPath: c.socket, Tags: c.tags, Meta: c.meta, Checks: checks,

@@ -41,8 +41,8 @@ func (c *configWriteCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
-	if !c.cas && c.modifyIndex != 0 {
-		c.UI.Warn("WARNING: -modify-index has no effect without -cas, so this write does not check the index.")
+	if err := cli.CheckModifyIndex(c.Flags, c.cas, c.modifyIndex); err != nil {
+		return c.UsageError(err)
 	}
 	entry, err := readEntry(operands[0])
 	if err != nil {

@@ -74,12 +74,12 @@ func TestSaveEncrypts(t *testing.T) {
 		}
 	}
 	_, errs, status = runSnapshot("save", dir+"/plain.age")
-	if status != 0 || !strings.Contains(errs, "will not be encrypted") {
+	if status != 1 || !strings.Contains(errs, "must be encrypted") {
 		t.Errorf("save without recipients = %d, %q", status, errs)
 	}
 	agent.Archive = agent.Archive[:len(agent.Archive)-1]
 	_, errs, status = runSnapshot("save", "-age-recipient", a.Public, dir+"/truncated")
-	if status != 1 || !strings.Contains(errs, "the archive is truncated") || snapshottest.Files(t, dir) != "backup-dc1.snap.age plain.age" {
+	if status != 1 || !strings.Contains(errs, "the archive is truncated") || snapshottest.Files(t, dir) != "backup-dc1.snap.age" {
 		t.Errorf("save of a truncated archive = %d, %q, and left %s", status, errs, snapshottest.Files(t, dir))
 	}
 }

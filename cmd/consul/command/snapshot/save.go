@@ -90,7 +90,7 @@ func (c *snapshotSaveCommand) Run(args []string) int {
 		return c.UsageError(err)
 	}
 	if len(recipients) == 0 && filepath.Ext(operands[0]) == EncryptedExtension {
-		c.UI.Warn("Despite its name, the file will not be encrypted; add -age-recipient or -age-recipients-file")
+		return c.UsageError(errors.New("a file that ends in .age must be encrypted; add -age-recipient or -age-recipients-file, or choose another name"))
 	}
 	agent, ok := c.Client()
 	if !ok {
