@@ -11,20 +11,21 @@ import (
 
 // kvDeleteCommand deletes keys.
 type kvDeleteCommand struct {
-	cli.HTTPCommand
-	cas, recurse bool
-	modifyIndex  uint64
+	keyCommand
+	all, cas, recurse bool
+	modifyIndex       uint64
 }
 
 func newKVDeleteCommand(ui cli.UI) cli.Command {
-	c := &kvDeleteCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+	c := &kvDeleteCommand{}
+	c.init(ui, cli.Usage{
 		Name:     "kv delete",
 		Operands: "[KEY_OR_PREFIX]",
 		Summary:  "Delete a key or a prefix",
 		About: `
 Deletes a key or, with -recurse, all keys with a prefix. Deleting a key that
-does not exist is not an error. An empty prefix requires -recurse, and deletes
-all keys.
+does not exist is not an error. An empty prefix or / is rejected, because it
+may come from an unset variable. To delete every key, use -all.
 
 The key history keeps a deleted value only if the servers list a prefix of its
 key, as in limits { kv_history_prefixes = ["app/"] }.`,
@@ -34,8 +35,8 @@ Success! Deleted key: app/port
 
 $ consul kv delete -recurse app/
 Success! Deleted keys with prefix: app/`,
-	})}
-	c.ServerFlags()
+	})
+	c.Flags.BoolVar(&c.all, "all", false, "delete every key in the store")
 	c.Flags.BoolVar(&c.cas, "cas", false, "check-and-set: delete only if the key's ModifyIndex equals -modify-index")
 	c.Flags.Uint64Var(&c.modifyIndex, "modify-index", 0, "expected ModifyIndex `N`, for -cas")
 	c.Flags.BoolVar(&c.recurse, "recurse", false, "delete all keys with the prefix")
@@ -44,19 +45,27 @@ Success! Deleted keys with prefix: app/`,
 
 // Run implements cli.Command.
 func (c *kvDeleteCommand) Run(args []string) int {
-	agent, operands, ok := c.ParseAndConnect(args, 0, 1)
+	operands, ok := c.Parse(args, 0, 1)
 	if !ok {
 		return 1
 	}
-	key := cli.KeyOf(operands)
+	key := c.key(operands)
 	if err := c.checkFlags(key); err != nil {
 		return c.UsageError(err)
 	}
-	if c.recurse {
+	agent, ok := c.connect(c.HTTP.Config(), key)
+	if !ok {
+		return 1
+	}
+	if c.recurse || c.all {
 		if _, err := agent.KV().DeleteTree(key, nil); err != nil {
 			return c.Failed("Error! Did not delete prefix %s: %s", key, c.HTTP.Explain(err))
 		}
-		c.UI.Output("Success! Deleted keys with prefix: " + key)
+		if c.all {
+			c.UI.Output("Success! Deleted all keys")
+		} else {
+			c.UI.Output("Success! Deleted keys with prefix: " + key)
+		}
 		return 0
 	}
 	if err := c.remove(agent.KV(), key); err != nil {
@@ -69,8 +78,10 @@ func (c *kvDeleteCommand) Run(args []string) int {
 // checkFlags returns an error if the flags contradict each other or the key.
 func (c *kvDeleteCommand) checkFlags(key string) error {
 	switch {
-	case key == "" && !c.recurse:
-		return errors.New("Missing KEY argument; to delete all keys, use -recurse")
+	case c.all && (key != "" || c.cas):
+		return errors.New("-all deletes every key, so it takes no KEY_OR_PREFIX and no -cas")
+	case !c.all && key == "":
+		return errors.New("Missing KEY argument; check for an unset variable, or use -all to delete every key")
 	case c.cas && c.recurse:
 		return errors.New("Cannot specify both -cas and -recurse!")
 	case c.cas && c.modifyIndex == 0:

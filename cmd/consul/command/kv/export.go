@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"unicode/utf8"
 
@@ -22,18 +23,25 @@ type kvEntry struct {
 }
 
 // kvExportCommand writes keys as JSON.
-type kvExportCommand struct{ cli.HTTPCommand }
+type kvExportCommand struct {
+	keyCommand
+	allowPartial bool
+}
 
 func newKVExportCommand(ui cli.UI) cli.Command {
-	c := &kvExportCommand{cli.NewHTTPCommand(ui, cli.Usage{
+	c := &kvExportCommand{}
+	c.init(ui, cli.Usage{
 		Name:     "kv export",
 		Operands: "[PREFIX]",
 		Summary:  "Export keys as JSON",
 		About: `
 Prints all keys with the prefix, with their flags and values, as JSON for
 "consul kv import". Without a prefix, all keys are exported. Locks are not
-included. The command fails if ACLs hide every key. Without a token, it can
-detect that only if there is no prefix.`,
+included.
+
+The command fails if ACLs hide any of the keys, or if a key's name is not valid
+UTF-8. Agents do not tell an anonymous client whether keys are hidden, so
+without a token it fails unless the rules allow every key with the prefix.`,
 		Example: `
 $ consul kv export app/
 [
@@ -43,8 +51,8 @@ $ consul kv export app/
 		"value": "ODA4MA=="
 	}
 ]`,
-	})}
-	c.ServerFlags()
+	})
+	c.Flags.BoolVar(&c.allowPartial, "allow-partial", false, "omit the keys that cannot be exported, and fail only if ACLs hide all of them")
 	return c
 }
 
@@ -54,34 +62,45 @@ func (c *kvExportCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
-	cfg, prefix := c.HTTP.Config(), cli.KeyOf(operands)
-	agent, ok := c.Connect(cfg)
+	cfg, prefix := c.HTTP.Config(), c.key(operands)
+	agent, ok := c.connect(cfg, prefix)
 	if !ok {
 		return 1
 	}
-	pairs, meta, err := agent.KV().List(prefix, c.Query())
-	hidden := false
-	if err == nil && len(pairs) == 0 {
-		hidden, err = meta.ResultsFilteredByACLs, noStore(&c.HTTPCommand, meta)
-		anonymous := cfg.Token == "" || cfg.Token == wire.ACLTokenAnonymousSecret
-		if err == nil && !hidden && anonymous && (prefix == "" || cfg.TokenFile != "") { // a job with a token file expects a token
-			hidden, err = c.deniesKeys(agent.KV(), prefix)
+	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: func(r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, explainPath) { // Raw takes no parameters
+			r.URL.RawQuery += "&resource=key&access=read-prefix&name=" + url.QueryEscape(prefix)
 		}
+	}}
+	pairs, meta, err := agent.KV().List(prefix, c.Query())
+	if err == nil && len(pairs) == 0 {
+		err = noStore(&c.HTTPCommand, meta)
 	}
 	if err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
-	if hidden {
-		return c.Failed("Error exporting KV data: ACLs hide every key that may exist. Pass a token with the rule %s, using -token, -token-file or %s.",
-			cli.RuleFor("key_prefix", "read", prefix), api.HTTPTokenEnvName)
-	}
-	entries := make([]kvEntry, len(pairs))
-	for i, p := range pairs {
-		if strings.ContainsRune(p.Key, utf8.RuneError) { // the agent's JSON has already replaced the bytes
-			c.UI.Warn(fmt.Sprintf("Warning: the key %+q is probably not valid UTF-8. JSON replaces such bytes with U+FFFD, so an import "+
-				"would create a different key. Use \"consul snapshot save\" for an exact copy.", p.Key))
+	if !c.allowPartial || len(pairs) == 0 {
+		hidden := meta.ResultsFilteredByACLs
+		if !hidden && (cfg.Token == "" || cfg.Token == wire.ACLTokenAnonymousSecret) {
+			if hidden, err = c.mayHideSilently(agent, prefix); err != nil {
+				return c.RequestFailed("checking that the export is complete", err)
+			}
 		}
-		entries[i] = kvEntry{Key: p.Key, Flags: p.Flags, Value: append([]byte{}, p.Value...)}
+		if hidden {
+			return c.failedForACLs(prefix, len(pairs))
+		}
+	}
+	entries := make([]kvEntry, 0, len(pairs))
+	for _, p := range pairs {
+		switch {
+		case !c.isGarbled(agent, p):
+			entries = append(entries, kvEntry{Key: p.Key, Flags: p.Flags, Value: append([]byte{}, p.Value...)})
+		case c.allowPartial:
+			c.UI.Warn(fmt.Sprintf("Omitted the key %+q, which is not valid UTF-8.", p.Key))
+		default:
+			return c.Failed("Error exporting KV data: the key %+q is not valid UTF-8, so JSON cannot hold it. "+
+				"Use \"consul snapshot save\" for an exact copy, or -allow-partial to omit the key.", p.Key)
+		}
 	}
 	text, err := json.MarshalIndent(entries, "", "\t")
 	if err != nil {
@@ -91,12 +110,45 @@ func (c *kvExportCommand) Run(args []string) int {
 	return 0
 }
 
-// deniesKeys reports whether ACLs deny the read of an arbitrary key. Agents do not tell an anonymous client that a list was filtered,
-// and the default policy does not show what the anonymous token or the agent's default token may read.
-func (c *kvExportCommand) deniesKeys(kv *api.KV, prefix string) (bool, error) {
-	_, _, err := kv.Get(prefix+"-kv-export-probe", c.Query())
-	if status, ok := errors.AsType[api.StatusError](err); ok && status.Code == http.StatusForbidden {
-		return true, nil
+func (c *kvExportCommand) failedForACLs(prefix string, readable int) int {
+	remedy := fmt.Sprintf("Pass a token with the rule %s, using -token, -token-file or %s.", cli.RuleFor("key_prefix", "read", prefix), api.HTTPTokenEnvName)
+	if readable > 0 {
+		remedy += " To export only the readable keys, use -allow-partial."
 	}
-	return false, err
+	return c.Failed("Error exporting KV data: ACLs hide keys that may exist. %s", remedy)
+}
+
+// isGarbled reports whether the agent's JSON has replaced invalid bytes in a key with U+FFFD. A key can also contain that character.
+func (c *kvExportCommand) isGarbled(agent *api.Client, p *api.KVPair) bool {
+	if !strings.ContainsRune(p.Key, utf8.RuneError) {
+		return false
+	}
+	check := &api.KVTxnOp{Verb: api.KVCheckIndex, Key: p.Key, Index: p.ModifyIndex}
+	exists, _, _, _ := agent.Txn().Txn(api.TxnOps{{KV: check}}, c.Query())
+	return !exists
+}
+
+// mayHideSilently reports whether a list that was requested without a token may lack keys. Agents tell only clients that have a token,
+// which can be the agent's default token.
+func (c *kvExportCommand) mayHideSilently(agent *api.Client, prefix string) (bool, error) {
+	if all, err := c.mayReadAll(agent, prefix); all || err != nil {
+		return false, err
+	}
+	token, _, err := agent.ACL().TokenReadSelf(c.Query())
+	return err != nil || token.AccessorID == wire.ACLTokenAnonymousID, nil
+}
+
+const explainPath = "/v1/acl/explain"
+
+// mayReadAll reports whether ACLs allow reading every key with the prefix. Consul's agents cannot tell, so one arbitrary key decides there.
+func (c *kvExportCommand) mayReadAll(agent *api.Client, prefix string) (bool, error) {
+	var verdict wire.ACLExplanation
+	if _, err := agent.Raw().Query(explainPath, &verdict, c.Query()); err == nil {
+		return verdict.Allowed, nil
+	}
+	_, _, err := agent.KV().Get(prefix+"-kv-export-probe", c.Query())
+	if status, ok := errors.AsType[api.StatusError](err); ok && status.Code == http.StatusForbidden {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -13,13 +13,14 @@ import (
 
 // kvGetCommand shows keys and their values.
 type kvGetCommand struct {
-	cli.HTTPCommand
+	keyCommand
 	base64, detailed, keys, recurse bool
 	separator                       string
 }
 
 func newKVGetCommand(ui cli.UI) cli.Command {
-	c := &kvGetCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+	c := &kvGetCommand{}
+	c.init(ui, cli.Usage{
 		Name:     "kv get",
 		Operands: "[KEY_OR_PREFIX]",
 		Summary:  "Read a key, or list keys",
@@ -40,8 +41,7 @@ app/port:8080
 
 $ consul kv get -keys app
 app/`,
-	})}
-	c.ServerFlags()
+	})
 	c.Flags.BoolVar(&c.base64, "base64", false, "print values in base64, which is safe for binary data")
 	c.Flags.BoolVar(&c.detailed, "detailed", false, "also show each key's indexes, flags and lock session")
 	c.Flags.BoolVar(&c.keys, "keys", false, "list keys without their values")
@@ -52,11 +52,15 @@ app/`,
 
 // Run implements cli.Command.
 func (c *kvGetCommand) Run(args []string) int {
-	agent, operands, ok := c.ParseAndConnect(args, 0, 1)
+	operands, ok := c.Parse(args, 0, 1)
 	if !ok {
 		return 1
 	}
-	key := cli.KeyOf(operands)
+	key := c.key(operands)
+	agent, ok := c.connect(c.HTTP.Config(), key)
+	if !ok {
+		return 1
+	}
 	switch {
 	case c.recurse:
 		return c.list(agent.KV(), key)

@@ -2,18 +2,14 @@ package kv
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"iter"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
@@ -36,7 +32,14 @@ first key is written. Existing keys that are not in DATA are left unchanged.
 In plain JSON or YAML, nested object names form the key: {"app": {"port": 80}}
 sets app/port to 80. Strings are stored without quotes, numbers and booleans
 as written, null as an empty value, and a list as a single JSON value. An
-empty object becomes an empty key that ends in a slash.`,
+empty object becomes an empty key that ends in a slash.
+
+Input that could not be stored as written is rejected, such as a repeated name
+or a YAML tag. Quote a YAML value that begins with !, &, # or {.
+
+Up to 128 keys and about 350 KiB are written in one transaction: all or none.
+A larger import needs several. If one fails, the "Imported:" lines list the
+keys that were written.`,
 		Example: `
 $ consul kv import @app.json
 Imported: app/port
@@ -65,16 +68,21 @@ func (c *kvImportCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("Cannot unmarshal data: %s", cli.PrintableLines(err.Error()))
 	}
-	if err := jsonError(data); err != nil {
-		c.UI.Warn("WARNING: the data is not valid JSON (" + cli.Printable(err.Error()) + "), so it is read as YAML; check the imported values")
-	}
 	for _, pair := range pairs {
 		pair.Key = withPrefix(c.prefix, pair.Key)
 	}
-	if err := c.write(agent, pairs); err != nil {
-		return c.Failed("Error! Failed writing data for key %s: %s", cli.Printable(err.key), c.HTTP.Explain(err.reason))
+	written, failure := c.write(agent, pairs)
+	if failure == nil {
+		return 0
 	}
-	return 0
+	c.Failed("Error! Failed writing data for key %s: %s", cli.Printable(failure.key), c.HTTP.Explain(failure.reason))
+	for _, pair := range failure.uncertain {
+		c.UI.Error("Possibly imported: " + cli.Printable(pair.Key))
+	}
+	if written+len(failure.uncertain) == 0 {
+		return c.Failed("Nothing was imported.")
+	}
+	return c.Failed("The import is incomplete: %d of %d keys are known to be written. Run it again when the error is fixed.", written, len(pairs))
 }
 
 // maxImport limits the input, all of which is held in memory.
@@ -93,27 +101,13 @@ func parseImport(data []byte) ([]*api.KVPair, error) {
 	if line, found := jsonComment(data); found {
 		return nil, fmt.Errorf("line %d: JSON does not allow comments; remove the comment, or use YAML with # comments", line)
 	}
+	if err := checkJSON(data); err != nil {
+		return nil, err
+	}
 	if !bytes.HasPrefix(bytes.TrimSpace(data), []byte("[")) {
 		return parseTree(data)
 	}
-	var entries []struct {
-		kvEntry
-		Namespace, Partition string // from Consul Enterprise
-	}
-	if err := json.Unmarshal(data, &entries); err != nil {
-		return nil, fmt.Errorf(`a list must be the output of "consul kv export": objects with key, flags and value (%w)`, err)
-	}
-	pairs := make([]*api.KVPair, len(entries))
-	for i, e := range entries {
-		if e.Key == "" {
-			return nil, fmt.Errorf("entry %d has no key", i+1)
-		}
-		if err := identity.CheckTenancy(e.Namespace, e.Partition); err != nil {
-			return nil, fmt.Errorf("entry %d: %w", i+1, err)
-		}
-		pairs[i] = &api.KVPair{Key: e.Key, Flags: e.Flags, Value: e.Value}
-	}
-	return pairs, nil
+	return parseExport(data)
 }
 
 // jsonComment returns the line of a // or /* comment in data that is valid JSON up to there. The YAML parser would make the
@@ -126,85 +120,6 @@ func jsonComment(data []byte) (line int, found bool) {
 	valid, rest := data[:syntax.Offset-1], data[syntax.Offset-1:]
 	found = bytes.HasPrefix(rest, []byte("//")) || bytes.HasPrefix(rest, []byte("/*"))
 	return 1 + bytes.Count(valid, []byte("\n")), found
-}
-
-// keyError says why a key was not written.
-type keyError struct {
-	key    string
-	reason error
-}
-
-// write sets the keys. The largest value comes first: if the agent refuses it for its size, nothing was written.
-func (c *kvImportCommand) write(agent *api.Client, pairs []*api.KVPair) *keyError {
-	if len(pairs) == 0 {
-		return nil
-	}
-	largest := slices.MaxFunc(pairs, func(a, b *api.KVPair) int { return cmp.Compare(len(a.Value), len(b.Value)) })
-	if err := putOne(agent, largest); err != nil {
-		return err
-	}
-	for batch := range importBatches(pairs) {
-		if err := putBatch(agent, batch); err != nil {
-			return err
-		}
-		for _, pair := range batch {
-			c.UI.Output("Imported: " + cli.Printable(pair.Key))
-		}
-	}
-	return nil
-}
-
-// The limits of a transaction of an import. Agents accept 128 operations and 512 KiB, in which values take a third more.
-const (
-	importBatchKeys  = 100
-	importBatchBytes = 128 << 10
-)
-
-// importBatches yields the keys in their order, as many at once as fit into a transaction.
-func importBatches(pairs []*api.KVPair) iter.Seq[[]*api.KVPair] {
-	return func(yield func([]*api.KVPair) bool) {
-		for begin := 0; begin < len(pairs); {
-			end, size := begin, 0
-			for end < len(pairs) && end-begin < importBatchKeys {
-				size += len(pairs[end].Key) + len(pairs[end].Value)
-				if end > begin && size > importBatchBytes {
-					break
-				}
-				end++
-			}
-			if !yield(pairs[begin:end]) {
-				return
-			}
-			begin = end
-		}
-	}
-}
-
-// putBatch sets keys in one transaction.
-func putBatch(agent *api.Client, pairs []*api.KVPair) *keyError {
-	if len(pairs) == 1 {
-		return putOne(agent, pairs[0])
-	}
-	ops := make(api.TxnOps, len(pairs))
-	for i, pair := range pairs {
-		ops[i] = &api.TxnOp{KV: &api.KVTxnOp{Verb: api.KVSet, Key: pair.Key, Flags: pair.Flags, Value: pair.Value}}
-	}
-	ok, reply, _, err := agent.Txn().Txn(ops, nil)
-	switch {
-	case err != nil:
-		return &keyError{pairs[0].Key, err}
-	case !ok && len(reply.Errors) > 0:
-		refused := reply.Errors[0]
-		return &keyError{pairs[refused.OpIndex].Key, errors.New(refused.What)}
-	}
-	return nil
-}
-
-func putOne(agent *api.Client, pair *api.KVPair) *keyError {
-	if _, err := agent.KV().Put(pair, nil); err != nil {
-		return &keyError{pair.Key, err}
-	}
-	return nil
 }
 
 // withPrefix puts a key below a prefix, which may or may not end in a slash.

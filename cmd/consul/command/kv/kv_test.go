@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
 )
 
 // TestNoStore asks a web server for keys, which answers 404 for every path. That does not mean that there are no keys.
@@ -45,14 +47,14 @@ func TestGetPrintsEachKeyOnOneLine(t *testing.T) {
 	}
 }
 
-func TestExportWarnsOfKeysThatAreNotUTF8(t *testing.T) {
-	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_ = json.NewEncoder(w).Encode(api.KVPairs{{Key: "k/é"}, {Key: "k/\xff"}})
-	}))
-	defer agent.Close()
-	var stdout, stderr bytes.Buffer
-	status := Commands.Run([]string{"kv", "export", "-http-addr=" + agent.URL}, &stdout, &stderr)
-	if status != 0 || !json.Valid(stdout.Bytes()) || strings.Count(stderr.String(), "Warning") != 1 || !strings.Contains(stderr.String(), `"k/\ufffd"`) {
-		t.Errorf("exit status %d, stdout %q, stderr %q", status, &stdout, &stderr)
+// TestExportFromConsul exports without a token from an agent that has no /v1/acl/explain.
+func TestExportFromConsul(t *testing.T) {
+	for probe, want := range map[string]int{"!404 ": 0, "!403 Permission denied": 1} {
+		status, stdout, stderr, _ := clitest.Run(t, Commands, "kv export app/", map[string]string{
+			"GET /v1/kv/app/": `[{"Key": "app/a"}]`, "GET /v1/kv/app/-kv-export-probe": probe,
+		})
+		if status != want || (stdout == "") != (want == 1) {
+			t.Errorf("%s: exit status %d, stdout %q, stderr %q", probe, status, stdout, stderr)
+		}
 	}
 }

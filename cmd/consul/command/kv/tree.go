@@ -40,6 +40,9 @@ func parseTree(data []byte) ([]*api.KVPair, error) {
 		if !isObject {
 			return nil, errNoTree
 		}
+		if err := checkIsSettings(object); err != nil {
+			return nil, err
+		}
 		if err := t.addObject("", object); err != nil {
 			return nil, err
 		}
@@ -62,95 +65,6 @@ func parseJSONTree(data []byte) (any, error) {
 	return document, nil
 }
 
-// parseYAMLTrees returns all documents of a text, with the types that JSON has.
-func parseYAMLTrees(data []byte) ([]any, error) {
-	loader, err := yaml.NewLoader(bytes.NewReader(data))
-	if err != nil {
-		return nil, err
-	}
-	var documents []any
-	for {
-		var node yaml.Node
-		if err := loader.Load(&node); errors.Is(err, io.EOF) {
-			return documents, nil
-		} else if err != nil {
-			return nil, err
-		}
-		if root := node.Content[0]; resemblesJSON(root) {
-			if err := checkSeparators(root); err != nil {
-				return nil, err
-			}
-		}
-		var checked any // the library refuses names that come twice, and aliases that would fill the memory
-		if err := node.Decode(&checked); err != nil {
-			return nil, err
-		}
-		document, err := fromYAML(&node)
-		if err != nil {
-			return nil, err
-		}
-		if document != nil { // such as the one after a last ---
-			documents = append(documents, document)
-		}
-	}
-}
-
-// fromYAML returns a value with the types that JSON has. A number keeps its text: 1.10 is not 1.1.
-func fromYAML(node *yaml.Node) (any, error) {
-	switch node.Kind {
-	case yaml.DocumentNode:
-		return fromYAML(node.Content[0])
-	case yaml.AliasNode:
-		return fromYAML(node.Alias)
-	case yaml.SequenceNode:
-		list := make([]any, len(node.Content))
-		for i, item := range node.Content {
-			var err error
-			if list[i], err = fromYAML(item); err != nil {
-				return nil, err
-			}
-		}
-		return list, nil
-	case yaml.MappingNode:
-		var fields map[string]yaml.Node
-		if err := node.Decode(&fields); err != nil { // with those of merge keys
-			return nil, err
-		}
-		object := make(map[string]any, len(fields))
-		for name, field := range fields {
-			var err error
-			if object[name], err = fromYAML(&field); err != nil {
-				return nil, err
-			}
-		}
-		return object, nil
-	default:
-		return scalarFromYAML(node)
-	}
-}
-
-func scalarFromYAML(node *yaml.Node) (any, error) {
-	switch node.ShortTag() {
-	case "!!null":
-		return nil, nil
-	case "!!bool":
-		var value bool
-		err := node.Decode(&value)
-		return value, err
-	case "!!int", "!!float":
-		if json.Valid([]byte(node.Value)) {
-			return json.Number(node.Value), nil
-		}
-		return node.Value, nil // such as 0x1F, which JSON does not have
-	case "!!binary":
-		var value string
-		err := node.Decode(&value)
-		return value, err
-	default:
-		return node.Value, nil
-	}
-}
-
 // keyTree collects the keys of objects.
 type keyTree struct {
 	pairs []*api.KVPair
@@ -162,7 +76,7 @@ func (t *keyTree) addObject(folder string, object map[string]any) error {
 		if strings.Trim(name, "/") == "" {
 			return fmt.Errorf("the name %q in %q is empty, which is not a valid key", name, folder)
 		}
-		if err := t.add(withPrefix(folder, strings.TrimPrefix(name, "/")), object[name]); err != nil {
+		if err := t.add(withPrefix(folder, strings.TrimLeft(name, "/")), object[name]); err != nil {
 			return err
 		}
 	}
@@ -191,6 +105,8 @@ func (t *keyTree) add(key string, value any) error {
 func valueText(value any) ([]byte, error) {
 	switch v := value.(type) {
 	case string:
+		return []byte(v), nil
+	case binary:
 		return []byte(v), nil
 	case json.Number:
 		return []byte(v), nil
