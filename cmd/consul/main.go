@@ -11,7 +11,9 @@ package main
 import (
 	"fmt"
 	"os"
+	"time"
 
+	"github.com/actor-consul/consul/actors/lib/child"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/command/acl"
 	"github.com/actor-consul/consul/cmd/consul/command/agent"
@@ -49,6 +51,9 @@ var commands = cli.Merge(
 	tls.Commands,
 )
 
+// childTimeout limits the wait for child processes that cannot be killed.
+const childTimeout = 7 * time.Second
+
 func main() {
 	args := container.Args(os.Args[1:], os.Getenv)
 	if err := container.Enter(args, commands.Knows); err != nil {
@@ -56,5 +61,7 @@ func main() {
 		os.Exit(1)
 	}
 	container.ReapOrphans()
-	os.Exit(commands.Run(args, os.Stdout, os.Stderr))
+	status := commands.Run(args, os.Stdout, os.Stderr)
+	child.StopAll(childTimeout)
+	os.Exit(status)
 }

@@ -107,7 +107,7 @@ func OpenLog(path string) (*os.File, error) {
 func Monotonic() time.Duration { return 0 }
 
 // Group is a running program with the processes that it has started. They are in one job
-// object, also those whose parents have ended.
+// object, also those whose parents have ended. They are killed when this process exits, or the Group is garbage collected.
 type Group struct {
 	job    windows.Handle
 	breaks uint32 // the process group that gets Ctrl-Break; 0: none
@@ -124,6 +124,11 @@ func StartGroup(cmd *exec.Cmd, foreground bool) (*Group, error) {
 	}
 	g := &Group{job: job}
 	runtime.AddCleanup(g, func(job windows.Handle) { _ = windows.CloseHandle(job) }, job)
+	limits := windows.JOBOBJECT_EXTENDED_LIMIT_INFORMATION{}
+	limits.BasicLimitInformation.LimitFlags = windows.JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE
+	if _, err := windows.SetInformationJobObject(job, windows.JobObjectExtendedLimitInformation, uintptr(unsafe.Pointer(&limits)), uint32(unsafe.Sizeof(limits))); err != nil {
+		return nil, fmt.Errorf("tie a job object to this process: %w", err)
+	}
 	// The program is suspended until it is in the job, so that it starts no process outside.
 	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: shellLine(cmd.Args), CreationFlags: windows.CREATE_SUSPENDED}
 	if !foreground {
