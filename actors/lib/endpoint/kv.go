@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/lockclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -92,7 +93,13 @@ func prepareKV(env *Env, args *wire.KVSRequest, reply *bool) (bool, error) {
 	if _, session := env.View.SessionGet(nil, args.DirEnt.Session); session == nil {
 		return true, nil // the state rejects the entry with "invalid session", whether or not the lock is free
 	}
-	return !lockedByOther(env, &args.DirEnt) && !inLockDelay(env, &args.DirEnt), nil
+	return !lockedByOther(env, &args.DirEnt) && (!inLockDelay(env, &args.DirEnt) || resumesLock(env, &args.DirEnt)), nil
+}
+
+// resumesLock reports whether a request comes from the former holder, which the lock delay protects.
+func resumesLock(env *Env, e *wire.DirEntry) bool {
+	_, stored := env.View.KVSGet(nil, e.Key)
+	return stored != nil && lockclaim.Resumes(e.Value, stored.Value)
 }
 
 // lockedByOther reports whether another session holds the lock. The state checks that, too,
