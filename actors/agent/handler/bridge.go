@@ -2,6 +2,7 @@ package handler
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -12,7 +13,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
 	"strconv"
 	"syscall"
 	"time"
@@ -21,10 +21,12 @@ import (
 	"github.com/hashicorp/consul/api/watch"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/child"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/messages/lib/backoff"
 	"github.com/actor-consul/consul/messages/lib/redirect"
 	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/watchplan"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -32,11 +34,12 @@ import (
 const (
 	// maxOutput is how much of the output of a handler is logged, in bytes, as in Consul.
 	maxOutput = 4 << 10
-	// outputDelay is how long to wait for the rest of the output after a program has ended. A
-	// daemon that it has started may keep the output open.
-	outputDelay = time.Second
 	// killDelay is the time between SIGTERM and SIGKILL.
 	killDelay = 500 * time.Millisecond
+	// firstRerun and lastRerun bound the backoff before a failed handler runs again.
+	firstRerun, lastRerun = 5 * time.Second, time.Minute
+	// tokenInterval is how often a waiting watch reads the token file. The wait becomes an error after tokenAttempts.
+	tokenInterval, tokenAttempts = time.Second, 30
 )
 
 // follow runs the handler of a watch for each result, until the run is stopped.
@@ -45,13 +48,43 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 	if err != nil {
 		return err
 	}
-	token, err := tokenOf(plan)
-	if err != nil {
-		r.named(log).Warn("a watch has no token from its file, so ACLs may hide its results; repair the file, and reload", zap.Error(err))
+	r.rerun = time.NewTimer(firstRerun)
+	r.rerun.Stop()
+	token := r.awaitToken(plan, log)
+	var results *resultFilter
+	for r.ctx.Err() == nil {
+		client, err := cfg.Client(plan.Datacenter, token)
+		if err != nil {
+			return err
+		}
+		if results == nil {
+			if results, err = r.newResults(log); err != nil {
+				return err
+			}
+		}
+		results.resume()
+		rerun, err := r.query(client, cfg, results.deliver)
+		if err != nil || r.ctx.Err() != nil {
+			return err
+		}
+		if rerun && r.failedAt.Load() != nil {
+			results = nil
+		}
+		if next, err := tokenOf(plan); err != nil {
+			r.named(log).Warn("a watch keeps its previous token", zap.Error(err))
+		} else {
+			token = next
+		}
 	}
-	client, err := cfg.Client(plan.Datacenter, token)
+	return nil
+}
+
+// newResults returns a filter that passes the current result to the handler, even if the handler has received it before. Only old
+// user events are not repeated.
+func (r *run) newResults(log *zap.Logger) (*resultFilter, error) {
+	plan, err := watchplan.Parse(maps.Clone(r.watch.Query))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	plan.Handle(func(index uint64, result any) {
 		if r.ctx.Err() == nil { // the plan stops a moment later
@@ -60,22 +93,23 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 		}
 	})
 	last := r.lastIndex.Load()
-	results := &resultFilter{handler: plan.Handler, index: last, delivered: last != 0 && plan.Type == "event"}
-	results.resume()
-	for {
-		err := r.query(client, cfg, results.deliver)
-		if err != nil || r.ctx.Err() != nil {
-			return err
+	return &resultFilter{handler: plan.Handler, index: last, delivered: last != 0 && plan.Type == "event"}, nil
+}
+
+// awaitToken waits until the watch has its token, or the run is stopped. Without the token, ACLs would silently filter the results.
+func (r *run) awaitToken(plan *watchplan.Plan, log *zap.Logger) string {
+	for attempt := 0; ; attempt++ {
+		token, err := tokenOf(plan)
+		switch {
+		case err == nil, os.Getenv(api.HTTPTokenEnvName) != "":
+			return token
+		case attempt == 0:
+			r.named(log).Info("a watch is waiting for its token file", zap.Error(err))
+		case attempt == tokenAttempts:
+			r.named(log).Error("a watch cannot start without its token; write it to the file, or unset "+api.HTTPTokenFileEnvName, zap.Error(err))
 		}
-		results.resume()
-		token, err = tokenOf(plan)
-		if err != nil {
-			r.named(log).Warn("a watch keeps its previous token, if it had one", zap.Error(err))
-			continue
-		}
-		client, err = cfg.Client(plan.Datacenter, token)
-		if err != nil {
-			return err
+		if !wallclock.Pause(r.ctx, tokenInterval) {
+			return ""
 		}
 	}
 }
@@ -93,31 +127,36 @@ func tokenOf(plan *watchplan.Plan) (string, error) {
 	return token, err
 }
 
-// query runs blocking queries until the run is stopped or the agent's tokens are published again. The official client needs a new plan
-// after a repair: it backs off for minutes, and ignores a result that new permissions have changed without advancing its index.
-func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc) error {
+// query runs blocking queries until the run is stopped, a rerun is due, or the agent's tokens are published again. The official client
+// needs a new plan after a repair: it backs off for minutes, and ignores a result that new permissions have changed without advancing
+// its index.
+func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc) (rerun bool, err error) {
 	plan, err := watchplan.Parse(maps.Clone(r.watch.Query))
 	if err != nil {
-		return err
+		return false, err
 	}
 	plan.Handler = deliver
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
-	replaced := cfg.Tokens.Load().Replaced()
+	replaced, timer, due := cfg.Tokens.Load().Replaced(), r.rerun.C, make(chan struct{}, 1)
 	go func() {
 		select {
 		case <-ctx.Done():
 		case <-replaced:
+		case <-timer:
+			due <- struct{}{}
 		}
 		plan.Stop()
 	}()
-	return plan.RunWithClientAndHclog(client, queryLog{cfg.Library, r})
+	err = plan.RunWithClientAndHclog(client, queryLog{cfg.Library, r})
+	return len(due) > 0, err
 }
 
 // handle runs the handler for one result.
 func (r *run) handle(index uint64, result any, log *zap.Logger) {
 	ctx, w := r.handlers, r.watch
 	defer context.AfterFunc(r.ctx, func() { log.Info("letting a stopped watch's handler finish") })()
+	r.rerun.Stop()
 	r.failedAt.Store(nil) // a reload must not replace a running handler, which may have requested it
 	var input, output bytes.Buffer
 	err := json.NewEncoder(&input).Encode(result)
@@ -132,54 +171,36 @@ func (r *run) handle(index uint64, result any, log *zap.Logger) {
 	printed := zap.String("output", r.redact(output.String()))
 	switch {
 	case err == nil:
+		r.failures = 0
 		r.revived.Store(false)
 		log.Debug("watch handler ran", zap.Uint64("index", index), printed)
 	case ctx.Err() != nil:
 		log.Warn("terminated a watch handler that did not finish in time for a stop or a reload", printed)
-	case errors.Is(err, exec.ErrWaitDelay):
-		log.Warn("a watch handler succeeded, but a background process kept its output open; redirect that output", printed)
 	default:
 		r.failedAt.Store(new(time.Now()))
 		log.Error("watch handler failed", zap.Error(err), printed)
+		if w.Query["type"] != "event" { // an event is an order, which may have been carried out in part
+			r.failures++
+			r.rerun.Reset(backoff.Delay(r.failures, firstRerun, lastRerun))
+		}
 	}
 }
 
-// execute runs the program of a handler. It stays in the process group of the agent, because
-// the reaper of package health takes zombies of other groups for those of checks.
+// execute runs the program of a handler. It may start a daemon, and may reload the agent with a SIGHUP to its parent.
 func execute(ctx context.Context, w *messages.Watch, index uint64, input io.Reader, output io.Writer) error {
 	args := w.Args
 	if len(args) == 0 {
 		args = wire.ShellCommand(os.Getenv("SHELL"), w.Script)
 	}
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Cancel = func() error { return terminate(cmd.Process) }
-	cmd.Env = append(os.Environ(), "CONSUL_INDEX="+strconv.FormatUint(index, 10))
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, output, output
-	cmd.WaitDelay = outputDelay
-	if _, err := platform.StartGroup(cmd, true); err != nil { // in the foreground: it ends with Ctrl-C, as the agent does
+	exit, err := child.Run(ctx, child.Command{
+		Args: args, Env: []string{"CONSUL_INDEX=" + strconv.FormatUint(index, 10)}, Input: input, Output: output,
+		Grace: killDelay, Daemons: true, Forward: []os.Signal{syscall.SIGHUP},
+	})
+	if exit.Stopped {
+		err = ctx.Err()
+	}
+	if err = cmp.Or(err, exit.Err()); err != nil {
 		return fmt.Errorf("run %s: %w", args[0], err)
-	}
-	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("run %s: %w", args[0], err)
-	}
-	return nil
-}
-
-// terminate ends a handler's program with its descendants, because a script's work is usually done by a child. A daemon that has
-// detached itself is no longer a descendant.
-func terminate(program *os.Process) error {
-	all := []*os.Process{program}
-	for _, pid := range descendants(program.Pid) {
-		if p, err := os.FindProcess(pid); err == nil {
-			all = append(all, p)
-		}
-	}
-	for _, p := range all {
-		_ = p.Signal(syscall.SIGTERM) // it may have exited
-	}
-	<-time.After(killDelay)
-	for _, p := range all {
-		_ = p.Kill()
 	}
 	return nil
 }

@@ -9,6 +9,7 @@
 // The queries go through the HTTP API and the official client, so a handler reads the JSON
 // that handlers of Consul read.
 //
+// A failed handler runs again with the current result, after a backoff, unless it handles user events.
 // A watch whose goroutine has ended is started again. A reload restarts an unchanged watch only if its handler has failed.
 // After a restart of the actor, all handlers run again for the present results. A watch that
 // replaces another first waits for that watch's handler. A leave or an orderly stop waits for running
@@ -44,7 +45,7 @@ const Purpose = "the handlers of configured watches"
 const (
 	// restartDelay is the time until a watch that has ended is started again.
 	restartDelay = 5 * time.Second
-	// stopGrace is how long a handler may continue after the actor has stopped. With killDelay and outputDelay, it fits into the stop timeout.
+	// stopGrace is how long a handler may continue after the actor has stopped. With killDelay and the wait for output, it fits into the stop timeout.
 	stopGrace = 3 * time.Second
 	// drainMargin ends a drain before its step times out, because a slow handler must not make `consul leave` fail.
 	drainMargin = time.Second
@@ -117,6 +118,10 @@ type run struct {
 	done      chan struct{} // closed when the latest goroutine has ended
 
 	lastIndex *atomic.Uint64 // of the handler's latest result; a restarted actor must not repeat user events
+
+	// These belong to the goroutine.
+	failures int         // of the handler, in a row
+	rerun    *time.Timer // fires when a failed handler must run again
 
 	position atomic.Int64              // in the configuration's list of watches
 	failedAt atomic.Pointer[time.Time] // nil unless the handler's latest run has ended with an error

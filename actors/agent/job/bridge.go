@@ -5,20 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/child"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// exitDelay is how long to wait for the rest of the output after a program has ended. A daemon that it has started may keep
-// the output open.
-const exitDelay = time.Second
+// killDelay is the time between SIGTERM and SIGKILL when the agent exits.
+const killDelay = 2 * time.Second
 
 // job is a program that runs for a `consul exec`. Its methods belong to its goroutine.
 type job struct {
@@ -99,25 +98,24 @@ func (j *job) execute(ctx context.Context, s *spec) (code int, err error) {
 	}
 	defer remove()
 	lines, lost := make(chan []byte), make(chan struct{})
-	cmd := exec.Command(args[0], args[1:]...)
-	out := &sender{lines, lost}
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, out, exitDelay
-	if _, err := platform.StartGroup(cmd, true); err != nil { // as the handler of a watch: see package handler
+	process, err := child.Start(child.Command{
+		Args: args, Output: &sender{lines, lost}, Grace: killDelay, Daemons: true, Forward: []os.Signal{syscall.SIGHUP},
+	})
+	if err != nil {
 		return notStarted, j.send(ctx, fmt.Appendf(nil, "start %s: %s", args[0], err))
 	}
-	ended := make(chan struct{})
 	go func() {
-		defer close(ended)
 		defer close(lines)
-		if err := cmd.Wait(); err != nil && !errors.As(err, new(*exec.ExitError)) {
-			j.log.Debug("the command's output is incomplete", zap.Error(err))
-		}
+		process.Wait()
 	}()
 	if err = j.upload(ctx, lines, s.Wait); err != nil {
 		close(lost) // the program goes on
 	}
-	<-ended
-	return cmd.ProcessState.ExitCode(), err
+	exit := process.Wait()
+	if exit.Signal != "" {
+		return -1, err // as Consul reports it
+	}
+	return exit.Code, err
 }
 
 // command returns the program with its arguments, and a function that removes its script.

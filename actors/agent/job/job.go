@@ -5,8 +5,8 @@
 // The keys and their contents are Consul's, in both directions. All requests have the rights of the agent's own ACL token,
 // also on servers: the event says below which prefix the job is, and must not be able to name one that this token may not use.
 //
-// Each job has a goroutine. A program that runs when the actor stops, or when its session ends, goes on: it may be the one
-// that replaces the agent. Its further output is lost. Nothing survives a restart of the actor.
+// Each job has a goroutine. A program that runs when the actor stops, or when its session ends, keeps running until the
+// agent's process exits. Its further output is lost. Nothing survives a restart of the actor.
 package job
 
 import (

@@ -40,6 +40,7 @@ func judgeAgent(c *cluster, self selfAnswer) {
 	}
 	judgeKeys(c, self.DebugConfig)
 	judgeNetworkAccess(c, self)
+	judgeChildren(c, self.DebugConfig)
 	judgeJoin(c, self.DebugConfig)
 	judgeKeyHistory(c, self.DebugConfig)
 	if experiments, _ := self.DebugConfig["Experiments"].([]any); slices.Contains(experiments, any("resource-apis")) {
