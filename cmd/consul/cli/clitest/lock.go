@@ -36,6 +36,8 @@ func (f *LockAgent) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, `{"Config": {"NodeName": "web"}}`)
 	case r.URL.Path == "/v1/session/create":
 		fmt.Fprint(w, `{"ID": "s1"}`)
+	case r.URL.Path == "/v1/session/info/other":
+		fmt.Fprint(w, `[{"ID": "other", "Node": "db", "Name": "backup"}]`)
 	case r.Method != http.MethodGet:
 		fmt.Fprint(w, "true")
 	case r.URL.Query().Get("index") != "":

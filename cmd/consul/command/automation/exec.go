@@ -18,7 +18,7 @@ import (
 // execEvent is the event that tells agents about a job.
 const execEvent = "_rexec"
 
-// exitExec is the exit status of exec if a program has failed, or an agent has not said how its program has ended.
+// exitExec is the exit status of exec if the command has failed, has not finished, or has run nowhere.
 const exitExec = 2
 
 // execCommand runs a program on the nodes of a datacenter.
@@ -43,10 +43,10 @@ they run COMMAND as their own user.
 
 COMMAND runs in a shell unless -shell=false is set. The output passes through
 the KV store, so keep it small. The exit status is 2 if COMMAND fails on any
-node.
+node, does not finish, or runs on no node.
 
-Ctrl-C stops waiting. Commands that have started keep running, and their
-output is lost.`,
+Ctrl-C stops waiting. Commands that have started keep running until their
+agent stops, and their output is lost.`,
 		Example: `
 $ consul exec -service=web uptime
     alder: 15:04:05 up 12 days,  3:21,  0 users,  load average: 0.08, 0.03, 0.05
@@ -213,9 +213,9 @@ func (c *execCommand) follow(ctx context.Context, job *execJob) int {
 	c.UI.Info(fmt.Sprintf("%d / %d node(s) completed / acknowledged", results.ended, results.begun))
 	c.progress("Completed in %0.2f seconds", time.Since(started).Seconds())
 	if results.begun == 0 {
-		c.UI.Warn("No agent responded. To take part, an agent needs disable_remote_exec = false and a token with key:write for " + c.prefix)
+		c.UI.Error("No agent responded. To take part, an agent needs disable_remote_exec = false and a token with key:write for " + c.prefix)
 	}
-	if results.failed || results.running() {
+	if results.begun == 0 || results.failed || results.running() {
 		return exitExec
 	}
 	return 0

@@ -1,8 +1,10 @@
 package automation
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"path"
@@ -12,8 +14,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/child"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // exitChild is the exit status of lock if the child has failed and -child-exit-code is set.
@@ -30,8 +32,6 @@ type lockCommand struct {
 	holders, monitorRetry                    int
 	session                                  string
 	timeout                                  time.Duration
-
-	started bool // the child has been started
 }
 
 func newLockCommand(ui cli.UI) cli.Command {
@@ -41,13 +41,16 @@ func newLockCommand(ui cli.UI) cli.Command {
 		Operands: "PREFIX COMMAND...",
 		Summary:  "Run a command while holding a lock",
 		About: `
-Acquires a lock under PREFIX in the KV store, runs COMMAND, and releases the
-lock. If the lock is lost, COMMAND receives SIGTERM, followed by SIGKILL after
-5 seconds. With -n, the lock is a semaphore; all holders must use the same -n.
+Acquires a lock under PREFIX in the KV store, runs COMMAND, releases the lock,
+and exits with COMMAND's status. With -n, the lock is a semaphore; all holders
+must use the same -n.
 
 COMMAND runs in a shell unless -shell=false is set, with CONSUL_LOCK_HELD=true
-in its environment. On SIGINT, SIGQUIT, SIGHUP or SIGTERM, COMMAND is stopped
-before the lock is released.`,
+in its environment. It is stopped with all processes that it has started before
+another client can acquire the lock: if the lock is lost or cannot be confirmed,
+or if this process is interrupted, killed or suspended for too long. They
+receive SIGTERM, followed by SIGKILL after at most 5 seconds. Processes that
+COMMAND leaves running are also stopped.`,
 		Example: `
 $ consul lock jobs/nightly ./nightly.sh
 
@@ -55,9 +58,9 @@ $ consul lock -n=3 -timeout=10s -child-exit-code jobs/convert convert in.png`,
 	})}
 	c.FlagsFirst = true // COMMAND has flags of its own
 	c.ServerFlags()
-	c.Flags.BoolVar(&c.childExitCode, "child-exit-code", false, "exit with status 2 if COMMAND fails")
+	c.Flags.BoolVar(&c.childExitCode, "child-exit-code", false, "if COMMAND fails, exit with status 2 instead of its own status, or with 0 if set to false")
 	c.Flags.IntVar(&c.holders, "n", 1, "allow up to `N` concurrent holders")
-	c.Flags.IntVar(&c.monitorRetry, "monitor-retry", 3, "retry server errors `N` times, one second apart, before treating the lock as lost")
+	c.Flags.IntVar(&c.monitorRetry, "monitor-retry", int(minTolerance.Seconds()), "stop COMMAND if the lock cannot be confirmed for `N` seconds, which is kept between 13 and 53")
 	c.Flags.StringVar(&c.session, "name", "", "`NAME` of the lock's session (default derived from COMMAND)")
 	c.Flags.BoolVar(&c.passStdin, "pass-stdin", false, "pass standard input to COMMAND")
 	c.Flags.BoolVar(&c.shell, "shell", true, "run COMMAND in $SHELL")
@@ -65,15 +68,6 @@ $ consul lock -n=3 -timeout=10s -child-exit-code jobs/convert convert in.png`,
 	c.Flags.DurationVar(&c.timeout, "try", 0, "same as -timeout=`DURATION`; deprecated")
 	c.Flags.BoolVar(&c.verbose, "verbose", false, "print progress messages")
 	return c
-}
-
-// lock is a lock or a semaphore of the official client.
-type lock struct {
-	acquire  func(stop <-chan struct{}) (lost <-chan struct{}, err error)
-	release  func() error
-	destroy  func() error // deletes the key; fails with errInUse while other clients use the lock
-	errInUse error
-	end      func() // ends the session, and with it whatever the lock still holds
 }
 
 // Run implements cli.Command.
@@ -90,150 +84,140 @@ func (c *lockCommand) Run(args []string) int {
 	case c.timeout < 0:
 		return c.UsageError(fmt.Errorf("-timeout cannot be negative, got %s", c.timeout))
 	}
-	prefix, child := cli.KeyOf(operands), operands[1:]
-	if child[0] == "--" {
-		child = child[1:]
+	prefix, command := cli.KeyOf(operands), operands[1:]
+	if command[0] == "--" {
+		command = command[1:]
 	}
-	if len(child) == 0 || strings.HasPrefix(child[0], "-") {
+	if len(command) == 0 || strings.HasPrefix(command[0], "-") {
 		return c.UsageError(errors.New("needs a COMMAND after PREFIX; flags must come before PREFIX"))
 	}
 	if c.session == "" {
-		c.session = fmt.Sprintf("Consul lock for '%s' at '%s'", strings.Join(child, " "), prefix)
+		c.session = fmt.Sprintf("Consul lock for '%s' at '%s'", strings.Join(command, " "), prefix)
 	}
 	if _, err := agent.Agent().NodeName(); err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
-	l, err := c.newLock(agent, prefix)
-	if err != nil {
-		return c.Failed("Lock setup failed: %s", err)
-	}
-	defer l.end()
-	return c.runLocked(l, child)
-}
-
-// newLock prepares a lock below a prefix, or a semaphore if several clients may hold it.
-// Both use the same key, so that a lock and a semaphore with one prefix exclude each other.
-func (c *lockCommand) newLock(agent *api.Client, prefix string) (*lock, error) {
-	behavior := api.SessionBehaviorRelease
-	if c.holders > 1 {
-		behavior = api.SessionBehaviorDelete // of the entry that says who waits
-	}
-	session, end, err := cli.NewSession(context.Background(), agent, c.session, behavior)
-	if err != nil {
-		return nil, fmt.Errorf("failed to create session: %w", c.HTTP.Explain(err))
-	}
-	l, err := c.lockOf(agent, prefix, session)
-	if err != nil {
-		end()
-		return nil, err
-	}
-	l.end = end
-	return l, nil
-}
-
-func (c *lockCommand) lockOf(agent *api.Client, prefix, session string) (*lock, error) {
 	if c.holders > 1 {
 		c.progress("Setting up semaphore (limit %d) at prefix: %s", c.holders, prefix)
-		s, err := agent.SemaphoreOpts(&api.SemaphoreOptions{
-			Prefix: prefix, Limit: c.holders, Session: session,
-			MonitorRetries: c.monitorRetry, MonitorRetryTime: cli.MonitorRetryTime,
-			SemaphoreTryOnce: c.timeout > 0, SemaphoreWaitTime: c.timeout,
-		})
-		if err != nil {
-			return nil, err
-		}
-		return &lock{acquire: s.Acquire, release: s.Release, destroy: s.Destroy, errInUse: api.ErrSemaphoreInUse}, nil
+	} else {
+		c.progress("Setting up lock at path: %s", path.Join(prefix, api.DefaultSemaphoreKey))
 	}
-	key := path.Join(prefix, api.DefaultSemaphoreKey)
-	c.progress("Setting up lock at path: %s", key)
-	l, err := agent.LockOpts(&api.LockOptions{
-		Key: key, Session: session,
-		MonitorRetries: c.monitorRetry, MonitorRetryTime: cli.MonitorRetryTime,
-		LockTryOnce: c.timeout > 0, LockWaitTime: c.timeout,
-	})
-	if err != nil {
-		return nil, err
-	}
-	return &lock{acquire: l.Lock, release: l.Unlock, destroy: l.Destroy, errInUse: api.ErrLockInUse}, nil
+	return c.runLocked(newContender(agent, prefix, c.holders, c.session, time.Duration(c.monitorRetry)*time.Second), command)
 }
 
-// runLocked acquires the lock, runs the child, and releases the lock.
-func (c *lockCommand) runLocked(l *lock, child []string) int {
+// runLocked acquires the lock, runs the command, and releases the lock.
+func (c *lockCommand) runLocked(l *contender, command []string) int {
 	ctx, stop := cli.SignalContext()
 	defer stop()
-	c.progress("Attempting lock acquisition")
-	lost, err := cli.AwaitLock(ctx, l.acquire)
-	if err != nil {
-		return c.Failed("Lock acquisition failed: %s", c.HTTP.Explain(err))
+	var err error
+	if l.session, err = l.newSession(ctx); err != nil {
+		return c.Failed("Lock setup failed: failed to create session: %s", c.HTTP.Explain(err))
 	}
-	if lost == nil {
-		return c.Failed("Shutdown triggered or timeout during lock acquisition")
+	status := 1
+	if deadline, ok := c.acquire(ctx, l); ok {
+		status = c.runChild(ctx, l, command, deadline)
 	}
-	failed := c.runChild(ctx, child, lost)
 	if err := l.release(); err != nil {
-		return c.Failed("Lock release failed: %s", c.HTTP.Explain(err))
-	}
-	switch err := l.destroy(); {
-	case err == nil:
+		c.Failed("Lock release failed, so the session remains until it expires: %s", c.HTTP.Explain(err))
+	} else {
 		c.progress("Cleanup succeeded")
-	case errors.Is(err, l.errInUse):
-		c.progress("Cleanup aborted, lock in use")
-	default:
-		return c.Failed("Lock cleanup failed: %s", c.HTTP.Explain(err))
 	}
-	if failed && c.childExitCode {
-		return exitChild
-	}
-	if !c.started {
-		return 1
-	}
-	return 0
+	return status
 }
 
-// runChild runs the child until it ends. If the lock is lost or ctx ends, it kills the
-// child. It reports whether the child has failed or was killed.
-func (c *lockCommand) runChild(ctx context.Context, child []string, lost <-chan struct{}) (failed bool) {
-	if ctx.Err() != nil {
-		c.Failed("Shutdown triggered during lock acquisition")
-		return false
+// acquire waits for the lock, and returns the command's first deadline. It prints the reason for a wait or a failure.
+func (c *lockCommand) acquire(ctx context.Context, l *contender) (child.Instant, bool) {
+	c.progress("Attempting lock acquisition")
+	nameHolders := sync.OnceFunc(func() {
+		for _, line := range l.describeHolders() {
+			c.UI.Warn(line)
+		}
+	})
+	requests, giveUp, blocked := ctx, ctx, nameHolders
+	if c.timeout > 0 {
+		var cancel context.CancelFunc
+		requests, cancel = context.WithTimeout(ctx, c.timeout+minTolerance)
+		defer cancel()
+		giveUp, cancel = context.WithTimeout(ctx, c.timeout)
+		defer cancel()
+		blocked = func() {}
 	}
-	cmd := childCommand(child, c.shell)
-	cmd.Env = append(os.Environ(), "CONSUL_LOCK_HELD=true")
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	deadline, err := l.acquire(requests, giveUp, blocked)
+	switch {
+	case errors.Is(err, errNotAcquired), ctx.Err() != nil:
+		c.Failed("Shutdown triggered or timeout during lock acquisition")
+		nameHolders()
+	case err != nil:
+		c.Failed("Lock acquisition failed: %s", c.HTTP.Explain(err))
+	default:
+		return deadline, true
+	}
+	return 0, false
+}
+
+// runChild runs the command until it and its descendants have exited, and returns the exit status. It stops them when ctx is canceled.
+func (c *lockCommand) runChild(ctx context.Context, l *contender, command []string, deadline child.Instant) int {
+	cmd := childCommand(command, c.shell, "CONSUL_LOCK_HELD=true")
+	cmd.Deadline = deadline
 	if c.passStdin {
-		cmd.Stdin = os.Stdin
+		cmd.Input = os.Stdin
 	}
 	c.progress("Starting handler")
-	group, err := platform.StartGroup(cmd, c.passStdin) // only a program in the foreground can read the terminal
+	process, err := child.Start(cmd)
 	if err != nil {
 		c.Failed("Error starting handler: %s", err)
-		return true
+		return cmp.Or(c.failureStatus(1), 1)
 	}
-	c.started = true
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
-	var notice sync.WaitGroup // printing may stall, and must not delay the kill
-	select {
-	case err := <-ended:
-		if err != nil {
-			c.Failed("Error running handler: %s", err)
+	defer context.AfterFunc(ctx, process.Stop)()
+	keeping, stopKeeping := context.WithCancel(context.WithoutCancel(ctx))
+	unconfirmed := make(chan error, 1)
+	go func() { unconfirmed <- l.keep(keeping, process) }()
+	exit := process.Wait()
+	stopKeeping()
+	return c.report(exit, <-unconfirmed, ctx.Err() != nil, l.tolerance)
+}
+
+// report prints how the command has exited, and returns the exit status.
+func (c *lockCommand) report(exit child.Exit, unconfirmed error, interrupted bool, tolerance time.Duration) int {
+	switch {
+	case exit.Stopped && !interrupted:
+		reason := fmt.Sprintf("it was not confirmed for %s", tolerance)
+		if errors.Is(unconfirmed, errTaken) || errors.Is(unconfirmed, errDestroyed) {
+			reason = unconfirmed.Error()
+		} else if unconfirmed != nil {
+			reason += ": " + c.HTTP.Explain(unconfirmed).Error()
 		}
-		if status := cmd.ProcessState.ExitCode(); c.shell && (status == shellCannotExecute || status == shellCannotFind) {
-			c.started = false
+		c.Failed("Lock lost, so the child was stopped: %s", reason)
+		return cmp.Or(c.failureStatus(exit.Code), 1)
+	case exit.Stopped:
+		c.progress("Shutdown triggered, killing child")
+		return c.failureStatus(exit.Code)
+	case exit.Leftovers:
+		c.UI.Warn("Stopped the processes that the child left running; start daemons through a service manager")
+	}
+	status := 0
+	if err := exit.Err(); err != nil {
+		c.Failed("Error running handler: %s", err)
+		status = c.failureStatus(exit.Code)
+	}
+	if c.shell && (exit.Code == shellCannotExecute || exit.Code == shellCannotFind) {
+		status = cmp.Or(status, 1)
+	}
+	c.progress("Child terminated, releasing lock")
+	return status
+}
+
+// failureStatus returns the exit status for a command that has failed or was stopped, as -child-exit-code selects it.
+func (c *lockCommand) failureStatus(code int) int {
+	if c.childExitCode {
+		return exitChild
+	}
+	c.Flags.Visit(func(f *flag.Flag) {
+		if f.Name == "child-exit-code" {
+			code = 0
 		}
-		c.progress("Child terminated, releasing lock")
-		return err != nil
-	case <-lost:
-		notice.Go(func() { c.UI.Warn("Lock lost, killing child") }) // also without -verbose: nothing else says why the child has ended
-	case <-ctx.Done():
-		notice.Go(func() { c.progress("Shutdown triggered, killing child") })
-	}
-	err = kill(group, ended)
-	notice.Wait()
-	if err != nil {
-		c.Failed("Error stopping handler: %s", err)
-	}
-	return true
+	})
+	return code
 }
 
 // progress prints a message if -verbose is set.

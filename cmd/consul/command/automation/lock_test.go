@@ -2,7 +2,9 @@ package automation
 
 import (
 	"bytes"
+	"context"
 	"fmt"
+	"io"
 	"net/http/httptest"
 	"os"
 	"os/signal"
@@ -10,22 +12,25 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
-	hcli "github.com/hashicorp/cli"
+	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/child"
+	"github.com/actor-consul/consul/actors/lib/lockclaim"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
 )
 
 // runLock runs lock at a fake agent, and returns the exit status, the output and the requests that change something.
-func runLock(t *testing.T, agent *clitest.LockAgent, child string) (status int, stderr string, changes []string) {
+func runLock(t *testing.T, agent *clitest.LockAgent, command string) (status int, stderr string, changes []string) {
 	t.Helper()
 	agent.Closed = make(chan struct{})
 	server := httptest.NewServer(agent)
 	defer server.Close()
 	defer close(agent.Closed)
 	var out, err bytes.Buffer
-	status = Commands.Run([]string{"lock", "-http-addr=" + server.URL, "jobs", child}, &out, &err)
+	status = Commands.Run([]string{"lock", "-http-addr=" + server.URL, "jobs", command}, &out, &err)
 	agent.Mu.Lock()
 	defer agent.Mu.Unlock()
 	return status, err.String(), slices.Clone(agent.Changes)
@@ -40,7 +45,7 @@ func TestLockSignals(t *testing.T) {
 		t.Run("waiting_"+name, func(t *testing.T) {
 			agent := &clitest.LockAgent{Taken: true, Waiting: func() { clitest.SignalSelf(sig) }} //nolint:errcheck // the test would hang
 			status, stderr, changes := runLock(t, agent, "true")
-			if status != 1 || stderr != "Shutdown triggered or timeout during lock acquisition\n" {
+			if status != 1 || stderr != "The lock is held by session other on node db (backup)\nShutdown triggered or timeout during lock acquisition\n" {
 				t.Errorf("exit status %d, stderr %q", status, stderr)
 			}
 			if want := []string{"/v1/session/create?", "/v1/session/destroy/s1?"}; !slices.Equal(changes, want) {
@@ -49,44 +54,72 @@ func TestLockSignals(t *testing.T) {
 		})
 		t.Run("holding_"+name, func(t *testing.T) {
 			status, stderr, changes := runLock(t, &clitest.LockAgent{}, fmt.Sprintf("kill -%s %d; sleep 600; true", name, os.Getpid()))
-			if status != 0 || stderr != "" {
+			if status != 128+int(syscall.SIGTERM) || stderr != "" {
 				t.Errorf("exit status %d, stderr %q", status, stderr)
 			}
-			if len(changes) < 3 || !strings.Contains(changes[2], "release=s1") || changes[len(changes)-1] != "/v1/session/destroy/s1?" {
-				t.Errorf("requests %q, want the lock released and the session ended", changes)
+			if changes[len(changes)-1] != "/v1/session/destroy/s1?" {
+				t.Errorf("requests %q, want the session destroyed", changes)
 			}
 		})
 	}
 }
 
-// TestLockLost ends the child when the lock is lost, and says so.
-func TestLockLost(t *testing.T) {
-	ui := hcli.NewMockUi()
-	c := newLockCommand(ui).(*lockCommand) //nolint:forcetypeassert // the constructor says so
-	lost := make(chan struct{})
-	close(lost)
-	if failed := c.runChild(t.Context(), []string{"sleep 600"}, lost); !failed {
-		t.Error("the child counts as successful")
-	}
-	if got := ui.ErrorWriter.String(); got != "Lock lost, killing child\n" {
-		t.Errorf("stderr %q", got)
-	}
+// scriptedKeys returns a series of states, in which nil is a failed read, and then cancels.
+type scriptedKeys struct {
+	lockKeys
+	states []*lockState
+	cancel func()
+	log    *commandLog
 }
 
-// stalledUI blocks warnings until resume is closed.
-type stalledUI struct {
-	hcli.Ui
-	resume <-chan struct{}
+func (k *scriptedKeys) read(*api.QueryOptions) (lockState, error) {
+	var next *lockState
+	if len(k.states) == 0 {
+		k.cancel()
+	} else {
+		next, k.states = k.states[0], k.states[1:]
+	}
+	if next == nil {
+		return lockState{}, io.EOF
+	}
+	return *next, nil
 }
 
-func (s stalledUI) Warn(string) { <-s.resume }
+func (k *scriptedKeys) acquire(_ context.Context, _ lockState, claim lockclaim.Claim) (bool, error) {
+	*k.log = append(*k.log, claim.Session+" resumes "+claim.Resumes)
+	return true, nil
+}
 
-// TestLockLostWithStalledOutput must kill the child although standard error is not being read.
-func TestLockLostWithStalledOutput(t *testing.T) {
-	c := newLockCommand(stalledUI{hcli.NewMockUi(), t.Context().Done()}).(*lockCommand)
-	lost := make(chan struct{})
-	close(lost)
-	if failed := c.runChild(t.Context(), []string{"sleep 600"}, lost); !failed {
-		t.Error("the child counts as successful")
+type commandLog []string
+
+func (l *commandLog) Extend(child.Instant) { *l = append(*l, "extend") }
+func (l *commandLog) Stop()                { *l = append(*l, "stop") }
+func (l *commandLog) Kill()                { *l = append(*l, "kill") }
+
+func TestKeep(t *testing.T) {
+	held, resumed := &lockState{active: []string{"a"}}, &lockState{active: []string{"b"}}
+	invalidated, taken := &lockState{invalidated: []string{"a"}}, &lockState{active: []string{"other"}}
+	for name, tt := range map[string]struct {
+		states []*lockState
+		want   string
+	}{
+		"outage":                {[]*lockState{held, nil, held}, "extend, extend"},
+		"agent has left":        {[]*lockState{held, nil, invalidated, resumed}, "extend, b resumes a, extend"},
+		"destroyed":             {[]*lockState{nil, held, invalidated, nil, invalidated}, "extend, stop"},
+		"taken during the stop": {[]*lockState{invalidated, taken}, "stop, kill"},
+		"key deleted":           {[]*lockState{held, {}}, "extend, kill"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var log commandLog
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				c := &contender{keys: &scriptedKeys{states: tt.states, cancel: cancel, log: &log}, session: lockSession{"a", func() {}}, successor: lockSession{id: "b"}}
+				_ = c.keep(ctx, &log)
+				if got := strings.Join(log, ", "); got != tt.want {
+					t.Errorf("got %q, want %q", got, tt.want)
+				}
+			})
+		})
 	}
 }

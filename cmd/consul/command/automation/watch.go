@@ -2,24 +2,31 @@ package automation
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/actor-consul/consul/actors/lib/child"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/lib/spool"
+	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/watchplan"
 )
 
 // watchTypes are the values of -type.
 var watchTypes = []string{"key", "keyprefix", "services", "nodes", "service", "checks", "event"}
+
+// finishGrace is how long a running handler may continue after a signal has stopped the watch.
+const finishGrace = 3 * time.Second
 
 // watchCommand runs a program each time the result of a query changes.
 type watchCommand struct {
@@ -52,7 +59,9 @@ With -changes, COMMAND receives all keys once, in pages, and then only the keys
 that were changed or deleted. If the field Reset is true, a complete listing
 begins, and replaces all earlier data.
 
-COMMAND runs in a shell unless -shell=false is set.`,
+COMMAND runs in a shell unless -shell=false is set. When the watch stops, a
+running COMMAND gets 3 seconds to finish. It then receives SIGTERM, together
+with all processes that it has started, followed by SIGKILL after 5 seconds.`,
 			Example: `
 $ consul watch -type=checks -service=web -oncritical 'systemctl restart web'
 
@@ -96,7 +105,7 @@ func (c *watchCommand) setPassing(text string) error {
 
 // Run implements cli.Command.
 func (c *watchCommand) Run(args []string) int {
-	agent, child, ok := c.ParseAndConnect(args, 0, -1)
+	agent, handler, ok := c.ParseAndConnect(args, 0, -1)
 	if !ok {
 		return 1
 	}
@@ -107,36 +116,61 @@ func (c *watchCommand) Run(args []string) int {
 	if err != nil {
 		return c.UsageError(fmt.Errorf("-type=%s: %w", c.kind.Word, err))
 	}
-	switch {
-	case c.changes && c.kind.Word != "keyprefix":
+	ctx, stop := cli.SignalContext()
+	defer stop()
+	if c.changes && c.kind.Word != "keyprefix" {
 		return c.UsageError(fmt.Errorf("-changes needs -type=keyprefix"))
-	case c.changes:
-		return c.watchChanges(child)
 	}
-	if _, err := agent.Status().Leader(); err != nil {
+	if len(handler) > 0 && c.lacksToken() {
+		if agent, ok = c.awaitToken(ctx); !ok {
+			return 1
+		}
+	}
+	if c.changes {
+		return c.watchChanges(ctx, handler)
+	}
+	if _, err := agent.Status().LeaderWithQueryOptions(new(api.QueryOptions).WithContext(ctx)); err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
 	status := 0 // only the plan's goroutine writes it, until follow returns
 	plan.Handle(func(index uint64, data any) {
-		if err := c.handle(child, index, data); err != nil {
+		if err := c.handle(ctx, handler, index, data); err != nil {
 			status = c.Failed("Error executing handler: %s", err)
-		} else if len(child) > 0 {
+		} else if len(handler) > 0 {
 			return
 		}
 		plan.Stop()
 	})
-	if err := c.follow(agent, plan); err != nil {
+	if err := c.follow(ctx, agent, plan); err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
 	return status
 }
 
-// follow runs the plan until it ends, or until Ctrl-C. A child that is still running may then
-// finish; a second Ctrl-C ends the program immediately.
-func (c *watchCommand) follow(agent *api.Client, plan *watchplan.Plan) error {
-	ctx, stop := cli.SignalContext()
-	defer stop()
-	defer context.AfterFunc(ctx, func() { stop(); plan.Stop() })()
+// lacksToken reports whether the token file is still empty. ACLs would then silently filter the handler's input.
+func (c *watchCommand) lacksToken() bool {
+	cfg := c.HTTP.Config()
+	if info, err := os.Stat(cfg.TokenFile); cfg.Token != "" || err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+		return false
+	}
+	token, err := textfile.ReadToken(cfg.TokenFile)
+	return err == nil && token == ""
+}
+
+// awaitToken waits until the token file has been written, and returns a client that uses the token.
+func (c *watchCommand) awaitToken(ctx context.Context) (*api.Client, bool) {
+	c.UI.Warn("Waiting for a token in the empty file " + c.HTTP.Config().TokenFile)
+	for c.lacksToken() {
+		if !wallclock.Pause(ctx, time.Second) {
+			return nil, false
+		}
+	}
+	return c.Connect(c.HTTP.Config())
+}
+
+// follow runs the plan until it stops, or ctx is canceled.
+func (c *watchCommand) follow(ctx context.Context, agent *api.Client, plan *watchplan.Plan) error {
+	defer context.AfterFunc(ctx, plan.Stop)()
 	var stderr spool.Spool
 	defer spool.Flush(&stderr)
 	return plan.RunWithClientAndHclog(agent, hclog.New(&hclog.LoggerOptions{
@@ -173,9 +207,9 @@ func (c *watchCommand) params() map[string]any {
 	return params
 }
 
-// handle passes the new result to the child, or prints it if there is no child.
-func (c *watchCommand) handle(child []string, index uint64, data any) error {
-	if len(child) == 0 {
+// handle passes the new result to the handler, or prints it if there is no handler.
+func (c *watchCommand) handle(ctx context.Context, handler []string, index uint64, data any) error {
+	if len(handler) == 0 {
 		text, err := json.MarshalIndent(data, "", "    ")
 		if err == nil {
 			c.UI.Output(string(text))
@@ -186,11 +220,14 @@ func (c *watchCommand) handle(child []string, index uint64, data any) error {
 	if err := json.NewEncoder(&input).Encode(data); err != nil {
 		return err
 	}
-	cmd := childCommand(child, c.shell)
-	cmd.Env = append(os.Environ(), "CONSUL_INDEX="+strconv.FormatUint(index, 10))
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = &input, os.Stdout, os.Stderr
-	if _, err := platform.StartGroup(cmd, false); err != nil { // Ctrl-C reaches only this program, and the child can finish
-		return err
+	cmd := childCommand(handler, c.shell, "CONSUL_INDEX="+strconv.FormatUint(index, 10))
+	cmd.Input, cmd.Daemons = &input, true
+	overdue, terminate := context.WithCancel(context.WithoutCancel(ctx))
+	defer terminate()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(finishGrace, terminate) })()
+	exit, err := child.Run(overdue, cmd)
+	if exit.Stopped {
+		return fmt.Errorf("terminated, because it did not finish within %s after the watch was stopped", finishGrace)
 	}
-	return cmd.Wait()
+	return cmp.Or(err, exit.Err())
 }

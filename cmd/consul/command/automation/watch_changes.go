@@ -19,8 +19,8 @@ import (
 
 var errNoChanges = errors.New("the agent does not support -changes, because it runs HashiCorp Consul or a release before 0.7.0; upgrade it, or omit -changes")
 
-// watchChanges passes each page of changes to the child. Like follow, it lets a running child finish after Ctrl-C.
-func (c *watchCommand) watchChanges(child []string) int {
+// watchChanges passes each page of changes to the handler, until ctx is canceled.
+func (c *watchCommand) watchChanges(ctx context.Context, handler []string) int {
 	cfg, previous := c.HTTP.Config(), wire.KeyChanges{}
 	agent, ok := c.Connect(cfg)
 	if !ok {
@@ -32,15 +32,12 @@ func (c *watchCommand) watchChanges(child []string) int {
 		query.Set("since", previous.Cursor)
 		r.URL.RawQuery = query.Encode()
 	}}
-	ctx, stop := cli.SignalContext()
-	defer stop()
-	defer context.AfterFunc(ctx, stop)()
 	for failures := 0; ; {
 		changes, index, err := c.readChanges(ctx, agent)
 		switch {
 		case ctx.Err() != nil:
 			return 0
-		case err != nil && (previous.Cursor == "" || len(child) == 0):
+		case err != nil && (previous.Cursor == "" || len(handler) == 0):
 			return c.RequestFailed("querying Consul agent", err)
 		case err != nil:
 			failures++
@@ -48,12 +45,12 @@ func (c *watchCommand) watchChanges(child []string) int {
 			_ = wallclock.Pause(ctx, backoff.Random(failures, time.Second, 30*time.Second)) // the next request notices Ctrl-C
 			continue
 		case !changes.Empty() || changes.More != previous.More:
-			err = c.handle(child, index, changes)
+			err = c.handle(ctx, handler, index, changes)
 		}
 		if err != nil {
 			return c.Failed("Error executing handler: %s", err)
 		}
-		if len(child) == 0 && !changes.More {
+		if len(handler) == 0 && !changes.More {
 			return 0
 		}
 		previous, failures = changes, 0
