@@ -21,11 +21,20 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/child"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(stoppingDaemons{m}) }
+
+// stoppingDaemons stops the handlers' daemons after the tests, as an agent does before it exits.
+type stoppingDaemons struct{ *testing.M }
+
+func (m stoppingDaemons) Run() int {
+	defer child.StopAll(time.Minute)
+	return m.M.Run()
+}
 
 // agent is the HTTP API of an agent with one key. It also receives the requests of handlers.
 type agent struct {
