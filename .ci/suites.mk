@@ -73,7 +73,7 @@ RUNS ?= 100
 
 # ARGS="-binary PATH" tests another build. The logs are kept in _artifacts.
 locks: ## RUNS generated orders of signals, pauses, partitions and restarts; commands under consul lock must never overlap (needs root)
-	$(GOTEST) -run '^TestCommandsNeverOverlap$$' -count=1 -v -artifacts -parallel 20 -timeout 60m ./cmd/consul/e2e/locks -args -seed $(SEED) -runs $(RUNS) $(ARGS)
+	$(GOTEST) -run '^TestCommandsNeverOverlap$$' -count=1 -v -artifacts -parallel 14 -timeout 60m ./cmd/consul/e2e/locks -args -seed $(SEED) -runs $(RUNS) $(ARGS)
 
 convergence: ## 100,000 generated writes with faults; every copy must equal its source
 	$(GOTEST) -run '^TestConvergence$$' -count=1 -v -artifacts -timeout 60m ./cmd/consul/e2e/convergence -args -convergence-operations 100000 -convergence-seed $(SEED)
