@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/actor-consul/consul/cmd/consul/rpcclient"
 	"github.com/actor-consul/consul/messages/agentrpc"
@@ -63,6 +65,18 @@ var _ agentClient = rpcAgent{}
 
 // Members implements agentClient.
 func (a rpcAgent) Members(q membersQuery) ([]agentrpc.Member, error) { return a.Client.Members(q.wan) }
+
+// Join implements agentClient. It sends one request per address, because the agent reports no error if any address responds.
+func (a rpcAgent) Join(addrs []string, wan bool) (n int, err error) {
+	for _, addr := range addrs {
+		reached, failed := a.Client.Join([]string{addr}, wan)
+		if failed != nil && len(addrs) > 1 {
+			failed = fmt.Errorf("%s: %w", addr, failed)
+		}
+		n, err = n+reached, errors.Join(err, failed)
+	}
+	return n, err
+}
 
 // ForceLeave implements agentClient.
 func (a rpcAgent) ForceLeave(f forceLeave) error { return a.Client.ForceLeave(f.node, f.prune) }

@@ -20,7 +20,8 @@ func newJoinCommand(ui cli.UI) cli.Command {
 		About: `
 Tells the agent to join the cluster of the agents at the given addresses. One
 reachable agent is enough; the other members are discovered through gossip. An
-address is a host or host:port. The default port is 8301, or 8302 with -wan.`,
+address is a host or host:port. The default port is 8301, or 8302 with -wan.
+Each address that fails is reported. The command exits with 1 if all fail.`,
 		Example: `
 $ consul join 10.0.0.1 10.0.0.2
 Successfully joined cluster by contacting 2 nodes.`,

@@ -187,9 +187,9 @@ func TestCommandsOverRPC(t *testing.T) {
 		{
 			name: "join", args: []string{"join", "10.0.0.1", "-wan", "10.0.0.2:8302"},
 			command: agentrpc.Join,
-			answer:  answer{body: &agentrpc.JoinResponse{Num: 2}},
+			answer:  answer{body: &agentrpc.JoinResponse{Num: 1}},
 			stdout:  "Successfully joined cluster by contacting 2 nodes.\n",
-			request: &agentrpc.JoinRequest{Existing: []string{"10.0.0.1", "10.0.0.2:8302"}, WAN: true},
+			request: &agentrpc.JoinRequest{Existing: []string{"10.0.0.2:8302"}, WAN: true},
 		},
 		{
 			name: "join_fails", args: []string{"join", "10.0.0.1"},
