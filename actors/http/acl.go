@@ -101,6 +101,8 @@ type aclChange[A, R any] struct {
 	method endpoint.Method
 	// args reads the arguments from the URL and the body.
 	args func(*request, *A) error
+	// check rejects valid arguments that would destroy data by mistake. Optional.
+	check func(*request, *A) error
 	// show makes the answer from the reply. nil: the answer is the reply itself.
 	show func(*R) *answer
 	// object is what the method deletes. The answer is 404 if there is none.
@@ -115,6 +117,11 @@ func (c aclChange[A, R]) handle(r *request) (*answer, error) {
 	args, reply := new(A), new(R)
 	if err := c.args(r, args); err != nil {
 		return nil, err
+	}
+	if c.check != nil {
+		if err := c.check(r, args); err != nil {
+			return nil, err
+		}
 	}
 	err := r.access().Invoke(r.Context(), c.method, any(args).(wire.Request), reply)
 	switch {

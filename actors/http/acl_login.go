@@ -30,7 +30,7 @@ var (
 	}.handle
 
 	aclAuthMethodWrite = aclChange[wire.ACLAuthMethodSetRequest, wire.ACLAuthMethod]{
-		method: &endpoint.ACLAuthMethodSet,
+		method: &endpoint.ACLAuthMethodSet, check: checkAuthMethodUpdate,
 		args: func(r *request, args *wire.ACLAuthMethodSetRequest) error {
 			args.Datacenter = r.datacenter()
 			if err := r.decodeWithPrefix("AuthMethod decoding failed", &args.AuthMethod); err != nil {
@@ -72,7 +72,7 @@ var (
 	}.handle
 
 	aclBindingRuleWrite = aclChange[wire.ACLBindingRuleSetRequest, wire.ACLBindingRule]{
-		method: &endpoint.ACLBindingRuleSet,
+		method: &endpoint.ACLBindingRuleSet, check: checkBindingRuleUpdate,
 		args: func(r *request, args *wire.ACLBindingRuleSetRequest) error {
 			args.Datacenter = r.datacenter()
 			if err := r.decodeWithPrefix("BindingRule decoding failed", &args.BindingRule); err != nil {

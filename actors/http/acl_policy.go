@@ -59,7 +59,7 @@ func policyQuery(key string, into func(*request, *wire.ACLPolicyGetRequest)) han
 
 func policyWrite(checkID func(*request, *wire.ACLPolicy) error) handler {
 	return aclChange[wire.ACLPolicySetRequest, wire.ACLPolicy]{
-		method: &endpoint.ACLPolicySet,
+		method: &endpoint.ACLPolicySet, check: checkPolicyUpdate,
 		args: func(r *request, args *wire.ACLPolicySetRequest) error {
 			args.Datacenter = r.datacenter()
 			if err := r.decodeWithPrefix("Policy decoding failed", &args.Policy); err != nil {

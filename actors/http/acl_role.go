@@ -22,7 +22,7 @@ var (
 	aclRoleByName = roleQuery("role Name", func(r *request, args *wire.ACLRoleGetRequest) { args.RoleName = r.pathSuffix })
 
 	aclRoleWrite = aclChange[wire.ACLRoleSetRequest, wire.ACLRole]{
-		method: &endpoint.ACLRoleSet,
+		method: &endpoint.ACLRoleSet, check: checkRoleUpdate,
 		args: func(r *request, args *wire.ACLRoleSetRequest) error {
 			args.Datacenter = r.datacenter()
 			if err := r.decodeWithPrefix("Role decoding failed", &args.Role); err != nil {

@@ -94,7 +94,7 @@ func TestACLRoutes(t *testing.T) {
 		{"PUT /v1/acl/token", `{"Policies": [{"Name": "p"}], "TemplatedPolicies": [{"TemplateName": "builtin/service", "TemplateVariables": {"Name": "web"}}]}`,
 			`200 {"AccessorID":"$3","SecretID":"$4","Description":"","Policies":[{"ID":"$1","Name":"p"}],` +
 				`"TemplatedPolicies":[{"TemplateID":"00000000-0000-0000-0000-000000000003","TemplateName":"builtin/service","TemplateVariables":{"name":"web"}}],"Local":false}`},
-		{"PUT /v1/acl/token/$3", `{"Description": "new"}`, `200 {"AccessorID":"$3","SecretID":"$4","Description":"new","Local":false}`},
+		{"PUT /v1/acl/token/$3", `{"Description": "new", "Policies": null, "TemplatedPolicies": []}`, `200 {"AccessorID":"$3","SecretID":"$4","Description":"new","Local":false}`},
 		{"GET /v1/acl/token/self?token=$4", "", `200 {"AccessorID":"$3","SecretID":"$4","Description":"new","Local":false}`},
 		{"GET /v1/acl/token/self", "", "403 token does not exist: ACL not found"},
 		{"GET /v1/acl/token/$3?expanded", "", `200 {"AccessorID":"$3","SecretID":"$4","Description":"new","Local":false,` +

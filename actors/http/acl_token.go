@@ -49,7 +49,7 @@ var (
 	}.handle
 
 	aclTokenReplace = aclChange[wire.ACLTokenSetRequest, wire.ACLToken]{
-		method: &endpoint.ACLTokenSet,
+		method: &endpoint.ACLTokenSet, check: checkTokenUpdate,
 		args: func(r *request, args *wire.ACLTokenSetRequest) error {
 			args.Datacenter = r.datacenter()
 			if err := r.decodeWithPrefix("Token decoding failed", &args.ACLToken); err != nil {

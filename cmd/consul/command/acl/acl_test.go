@@ -169,6 +169,7 @@ func TestACLErrors(t *testing.T) {
 		{"acl policy read -id=c", "Error determining policy ID: No such policy ID with prefix: c\n"},
 		{"acl policy read -id=" + policyID, `Error reading policy "id:` + policyID + `": ` + unexpected + "403 (ACL not found)\n" +
 			"No token has this secret ID. Pass another token with -token, -token-file or CONSUL_HTTP_TOKEN.\n"},
+		{"acl policy update -id=" + policyID + " -rules=", "-rules is empty, which would erase the policy's rules: check the variable or file, or add -no-merge to erase them\n"},
 		{"acl policy update -name=other", "Error determining policy ID: No such policy with name: other\n"},
 		{"acl policy create -name=a -rules=@nofile", "Error loading rules: Failed to read file: open nofile: no such file or directory\n"},
 		{"acl policy create -name=a -rules=acl.go", "Error loading rules: acl.go is a file: use @acl.go to read it\n"},

@@ -1,7 +1,9 @@
 package acl
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/hashicorp/consul/api"
 
@@ -125,6 +127,9 @@ $ consul acl policy update -id=b52fc3de -name=app-read`,
 		rules, err := aclDocument(f.rules)
 		if err != nil {
 			return nil, fmt.Errorf("Error loading data source: %w", err)
+		}
+		if c.given("rules") && strings.TrimSpace(rules) == "" && !*replace {
+			return nil, errors.New("-rules is empty, which would erase the policy's rules: check the variable or file, or add -no-merge to erase them")
 		}
 		policy := &api.ACLPolicy{ID: id}
 		if !*replace {
