@@ -195,7 +195,7 @@ func (n *node) saveArchive() (saved *messages.SnapshotSaved, err error) {
 		}
 	}()
 	written, stored := crc32.NewIEEE(), crc32.NewIEEE()
-	if err := archive.Write(io.MultiWriter(file, written), meta, whileRunning{n.stream.ctx, source}); err != nil {
+	if err := archive.WriteFor(n.clusterName(), io.MultiWriter(file, written), meta, whileRunning{n.stream.ctx, source}); err != nil {
 		return nil, fmt.Errorf("archive the snapshot: %w", err)
 	}
 	size, err := file.Rewind()

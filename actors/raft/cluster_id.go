@@ -82,6 +82,14 @@ func (n *node) clusterID() string {
 	return ""
 }
 
+// clusterName identifies the cluster in its archives. It is "" without a cluster ID.
+func (n *node) clusterName() string {
+	if n.clusterID() == "" {
+		return ""
+	}
+	return n.cfg.Datacenter + "-" + n.clusterID()
+}
+
 // learnCluster sets the ID if this server has none. Any goroutine may call it.
 func (n *node) learnCluster(id string) {
 	if id != "" && n.clusterID() == "" && n.cluster.CompareAndSwap(nil, new(id)) {

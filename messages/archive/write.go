@@ -16,6 +16,11 @@ import (
 // exactly meta.Size bytes. Write keeps only a few buffers in memory. After an error,
 // the data in w is not usable.
 func Write(w io.Writer, meta *raft.SnapshotMeta, state io.Reader) error {
+	return WriteFor("", w, meta, state)
+}
+
+// WriteFor is Write for an archive that names its cluster; see Origin. It omits an invalid name.
+func WriteFor(cluster string, w io.Writer, meta *raft.SnapshotMeta, state io.Reader) error {
 	if err := checkMeta(meta); err != nil {
 		return err
 	}
@@ -25,7 +30,7 @@ func Write(w io.Writer, meta *raft.SnapshotMeta, state io.Reader) error {
 	}
 	description = append(description, '\n')
 
-	zip := newZipWriter(w)
+	zip := newZipWriter(w, clusterComment(cluster))
 	sums := newSums()
 	t := &tarball{Writer: tar.NewWriter(zip), now: time.Now()}
 	if err := t.file(MetaFile, int64(len(description)), io.TeeReader(bytes.NewReader(description), sums.meta)); err != nil {

@@ -39,9 +39,16 @@ type part struct {
 	done   chan struct{} // closed when packed is complete
 }
 
-func newZipWriter(w io.Writer) *zipWriter {
+// newZipWriter begins a stream. The comment is optional, and must be ASCII without NUL.
+func newZipWriter(w io.Writer, comment string) *zipWriter {
+	header := bytes.Clone(zipHeader)
+	if comment != "" {
+		const flags, hasComment = 3, 1 << 4
+		header[flags] |= hasComment
+		header = append(header, comment+"\x00"...)
+	}
 	z := &zipWriter{w: w, filling: new(part)}
-	z.write(zipHeader)
+	z.write(header)
 	return z
 }
 

@@ -20,7 +20,7 @@ func TestZipWriter(t *testing.T) {
 	for _, size := range []int{0, 1, partSize - 1, partSize, partSize + 1, len(all)} {
 		for _, each := range []int{1000, 3 * partSize} {
 			var packed bytes.Buffer
-			z := newZipWriter(&packed)
+			z := newZipWriter(&packed, "")
 			for b := range slices.Chunk(all[:size], each) {
 				if n, err := z.Write(b); n != len(b) || err != nil {
 					t.Fatalf("%d of %d bytes: %v", n, len(b), err)
@@ -45,7 +45,7 @@ func TestZipWriter(t *testing.T) {
 
 func TestZipWriterReportsErrors(t *testing.T) {
 	for _, size := range []int{1, 2 * maxParts * partSize} {
-		z := newZipWriter(io.Discard)
+		z := newZipWriter(io.Discard, "")
 		z.w = fullDisk{} // after the header
 		_, err := z.Write(make([]byte, size))
 		if (err != nil) != (size > 1) || z.Close() == nil {

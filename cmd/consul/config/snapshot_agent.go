@@ -57,8 +57,8 @@ type SnapshotAgent struct {
 
 	AWSStorage AWSStorage `config:"aws_storage"`
 
-	// HasBucket and HasLocalPath report whether a file has these keys, even with their default values.
-	HasBucket, HasLocalPath bool
+	// HasLocalPath reports whether a file has that key, even with its default value.
+	HasLocalPath bool
 }
 
 // AWSStorage has the settings for storage in S3, or in one that is compatible with it. A Bucket selects it.
@@ -172,9 +172,8 @@ func LoadSnapshotAgent(paths []string) (*SnapshotAgent, []Warning, error) {
 			d.object(snapshotAgentRoot, m.value, snapshotAgentKey, into)
 			problems = append(problems, d.finish()...)
 			all.merge(into)
-			_, bucket := into["aws_storage.s3_bucket"]
 			_, path := into["local_storage.path"]
-			s.HasBucket, s.HasLocalPath = s.HasBucket || bucket, s.HasLocalPath || path
+			s.HasLocalPath = s.HasLocalPath || path
 		}
 	}
 	warnings = append(warnings, checkSnapshotAgent(all, &problems)...)

@@ -41,7 +41,7 @@ func TestLoadSnapshotAgent(t *testing.T) {
 		messages string         // the warnings and the error, without the directory
 	}{
 		"documented": {map[string]string{"a.json": documented}, with(func(s *SnapshotAgent) {
-			s.HTTPAddr, s.Login.Meta, s.HasBucket, s.HasLocalPath = "127.0.0.1:8500", map[string]string{}, true, true
+			s.HTTPAddr, s.Login.Meta, s.HasLocalPath = "127.0.0.1:8500", map[string]string{}, true
 		}), ""},
 		"with_the_keys_of_an_agent": {
 			map[string]string{

@@ -30,7 +30,7 @@ const snapshotService = "consul-snapshot"
 
 func judgeServices(c *cluster, services map[string][]string) {
 	if _, ok := services[snapshotService]; ok {
-		c.add(Differs, "snapshot agent", "is included, with the same configuration but fewer storage backends",
+		c.add(Differs, "snapshot agent", "is included, with the same configuration but fewer storage backends. It adds the cluster to file names, and never deletes existing files",
 			"test it: `consul snapshot agent -interval=0` with its configuration saves one snapshot, or lists the unsupported keys")
 	}
 	c.add(Fine, plural.Count(len(services), "service"), "kept in the catalog, in DNS and on their agents", "")

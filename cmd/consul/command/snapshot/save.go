@@ -238,7 +238,11 @@ func download(ctx context.Context, agent *api.Client, stale bool, f *os.File, re
 		return 0, err
 	}
 	defer saved.Close()
-	return meta.LastIndex, encrypt(f, recipients, func(w io.Writer) error {
+	return meta.LastIndex, store(saved, f, recipients)
+}
+
+func store(saved io.Reader, f *os.File, recipients []age.Recipient) error {
+	return encrypt(f, recipients, func(w io.Writer) error {
 		copied := &transfer{source: io.TeeReader(saved, w)}
 		_, err := archive.Verify(copied, archive.Limits{})
 		switch {

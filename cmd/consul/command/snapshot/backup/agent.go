@@ -35,11 +35,12 @@ func newSnapshotAgentCommand(ui cli.UI) cli.Command {
 		Name:    "snapshot agent",
 		Summary: "Save snapshots periodically",
 		About: `
-Saves and verifies a snapshot every -interval, and deletes the oldest ones.
-Snapshots are written to -local-path as consul-ID.snap or, with
--aws-s3-bucket, to S3 or compatible storage. With -interval=0, it saves one
-snapshot and exits, which suits cron. With -age-recipient or
--age-recipients-file, snapshots are encrypted, and named consul-ID.snap.age.
+Saves and verifies a snapshot every -interval, and deletes the cluster's oldest
+ones. Snapshots are written to -local-path as consul-TIME-CLUSTER.snap or, with
+-aws-s3-bucket, to S3 or compatible storage. Several clusters can share either.
+With -interval=0, it saves one snapshot and exits, which suits cron. With
+-age-recipient or -age-recipients-file, snapshots are encrypted, and their
+names end in .snap.age.
 
 For high availability, run it on several machines. The instance that holds the
 lock saves snapshots; another takes over if that one exits or fails
@@ -55,7 +56,7 @@ $ consul snapshot agent -interval=1h -retain=48 -local-path=/var/backups/consul
 2016/11/16 21:21:13 [INFO]  Snapshot agent running
 2016/11/16 21:21:13 [INFO]  Waiting to obtain leadership...
 2016/11/16 21:21:13 [INFO]  Obtained leadership
-2016/11/16 21:21:13 [INFO]  Saved snapshot 1479360073448728784: index=8419 bytes=5141
+2016/11/16 21:21:13 [INFO]  Saved snapshot 1479360073448728784: index=8419 bytes=5141 …
 
 $ consul snapshot agent -aws-s3-bucket=backups -aws-s3-endpoint=https://s3.example.com`,
 	})}
@@ -70,12 +71,12 @@ $ consul snapshot agent -aws-s3-bucket=backups -aws-s3-endpoint=https://s3.examp
 	c.Flags.Var(&c.files, "config-dir", "read settings from the .json and .hcl files in `DIR`; can be repeated")
 	s := &c.Snapshot
 	c.Flags.DurationVar(&s.Interval, "interval", s.Interval, "save a snapshot every `DURATION`; 0 saves one and exits")
-	c.Flags.IntVar(&s.Retain, "retain", s.Retain, "keep the latest `N` snapshots; 0 keeps all")
+	c.Flags.IntVar(&s.Retain, "retain", s.Retain, "keep the cluster's latest `N` snapshots; 0 keeps all")
 	c.Flags.IntVar(&s.MaxFailures, "max-failures", s.MaxFailures, "hand over to another snapshot agent after `N` consecutive failures; 0 never does")
 	c.Flags.StringVar(&s.LockKey, "lock-key", s.LockKey, "lock `KEY`, shared by all snapshot agents in a datacenter")
 	c.Flags.StringVar(&s.Service, "service", s.Service, "register as the service `NAME`; empty disables registration")
 	c.Flags.DurationVar(&s.DeregisterAfter, "deregister-after", s.DeregisterAfter, "deregister the service after it has been critical for `DURATION`; 0 never does")
-	c.Flags.StringVar(&c.LocalStorage.Path, "local-path", c.LocalStorage.Path, "save to the directory `DIR`, which must not be shared with another datacenter")
+	c.Flags.StringVar(&c.LocalStorage.Path, "local-path", c.LocalStorage.Path, "save to the directory `DIR`")
 	c.Flags.StringVar(&c.Log.Level, "log-level", strings.ToLower(c.Log.Level), "minimum log `LEVEL`: trace, debug, info, warn or error")
 	c.Flags.BoolVar(&c.Log.EnableSyslog, "syslog", false, "also log to syslog")
 	c.Flags.StringVar(&c.Log.SyslogFacility, "syslog-facility", c.Log.SyslogFacility, "syslog `FACILITY`")
@@ -100,7 +101,7 @@ func (c *snapshotAgentCommand) storageFlags() {
 	c.Flags.StringVar(&a.Bucket, "aws-s3-bucket", "", "save to `BUCKET` in S3 or compatible storage instead of -local-path")
 	c.Flags.StringVar(&a.Region, "aws-s3-region", "", "`REGION` of the bucket; required unless -aws-s3-endpoint is set")
 	c.Flags.StringVar(&a.Endpoint, "aws-s3-endpoint", "", "`URL` of the S3 endpoint (default $"+s3EndpointEnv+", or the region's endpoint)")
-	c.Flags.StringVar(&a.KeyPrefix, "aws-s3-key-prefix", a.KeyPrefix, "object key `PREFIX`, which must not be shared with another datacenter")
+	c.Flags.StringVar(&a.KeyPrefix, "aws-s3-key-prefix", a.KeyPrefix, "object key `PREFIX`")
 	c.Flags.StringVar(&a.StaticName, "aws-s3-static-snapshot-name", "", "overwrite the object `KEY` each time, for a versioned bucket")
 	c.Flags.BoolVar(&a.ForcePathStyle, "aws-s3-force-path-style", false, "use path-style URLs, even with Amazon S3")
 	c.Flags.BoolVar(&a.Encryption, "aws-s3-server-side-encryption", false, "enable server-side encryption")
@@ -156,7 +157,7 @@ func (c *snapshotAgentCommand) Run(args []string) int {
 	}
 	defer end()
 	r := &snapshotRunner{
-		agent: agent, explain: c.HTTP.Explain, stale: c.HTTP.Stale, lockKey: c.Snapshot.LockKey, store: store, log: log,
+		agent: agent, explain: c.HTTP.Explain, stale: c.HTTP.Stale, lockKey: c.Snapshot.LockKey, source: &source{agent: agent}, store: store, log: log,
 		schedule: snapshotSchedule{interval: c.Snapshot.Interval, maxFailures: c.Snapshot.MaxFailures},
 	}
 	if c.MetricsFile != "" {
@@ -248,7 +249,7 @@ func (c *snapshotAgentCommand) runDaemon(ctx context.Context, r *snapshotRunner)
 		r.service = &snapshotService{
 			agent: r.agent, log: r.log, name: c.Snapshot.Service, id: strings.TrimSuffix(c.Snapshot.Service+":"+host, ":"),
 			deregisterAfter: c.Snapshot.DeregisterAfter, news: make(chan snapshotHealth, 1),
-			age: backupAge{agent: r.agent, store: r.store, lockKey: r.lockKey, interval: c.Snapshot.Interval, started: time.Now()},
+			age: backupAge{agent: r.agent, source: r.source, store: r.store, lockKey: r.lockKey, interval: c.Snapshot.Interval, started: time.Now()},
 		}
 		done := make(chan struct{})
 		go func() { defer close(done); r.service.run(ctx) }()
@@ -309,8 +310,8 @@ func (c *snapshotAgentCommand) check() error {
 		return errors.New("-lock-key cannot be empty")
 	case s.Interval > 0 && c.HTTP.Datacenter != "":
 		return errors.New("-datacenter needs -interval=0: the lock and the service are always in the local agent's datacenter")
-	case c.lacksBucket() && (c.HasBucket || cli.IsGiven(c.Flags, "aws-s3-bucket")) && !c.HasLocalPath && !cli.IsGiven(c.Flags, "local-path"):
-		return errors.New("the S3 bucket name is empty: set -aws-s3-bucket or aws_storage.s3_bucket, or pass -local-path to save to a directory")
+	case c.lacksBucket() && !c.HasLocalPath && !cli.IsGiven(c.Flags, "local-path"):
+		return errors.New("the S3 bucket name is empty or missing: set -aws-s3-bucket or aws_storage.s3_bucket, or pass -local-path to save to a directory")
 	case c.Login.AuthMethod != "" && c.Login.BearerToken == "" && c.Login.BearerTokenFile == "":
 		return errors.New("-login-auth-method needs -login-bearer-token-file")
 	default:

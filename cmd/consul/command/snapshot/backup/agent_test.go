@@ -41,7 +41,7 @@ func TestSnapshotAgentOnce(t *testing.T) {
 		t.Errorf("request %s with the token %q", f.Requests[0], f.Token)
 	}
 	kept := snapshottest.Files(t, dir)
-	if !regexp.MustCompile(`^consul-\d{19}\.snap consul-\d{19}\.snap$`).MatchString(kept) {
+	if !regexp.MustCompile(`^consul-\d{19}-dc1-3f9a61c07be2\.snap consul-\d{19}-dc1-3f9a61c07be2\.snap$`).MatchString(kept) {
 		t.Errorf("the directory has %s", kept)
 	}
 	f.Archive = f.Archive[:100]
@@ -89,8 +89,8 @@ func TestSnapshotAgentLeads(t *testing.T) {
 	}{
 		"saves": {
 			archive: snapshottest.Archive(t), last: `"Status":"passing","Output":"the latest archive was saved at `,
-			log:   `Snapshot agent running\n.*Waiting to obtain leadership\.\.\.\n.*Obtained leadership\n.*Saved snapshot \d+: index=0 bytes=\d+\n.*Snapshot agent stopped\n$`,
-			files: `^consul-\d+\.snap$`,
+			log:   `Snapshot agent running\n.*Waiting to obtain leadership\.\.\.\n.*Obtained leadership\n.*Saved snapshot \d+: index=0 bytes=\d+ object=\S+\n.*Snapshot agent stopped\n$`,
+			files: `^consul-\d+-dc1-3f9a61c07be2\.snap$`,
 		},
 		"fails": {
 			last:  `"Status":"warning","Output":"1 failures in a row, there is no archive yet: `,
@@ -176,7 +176,7 @@ func TestSnapshotAgentEmptyValues(t *testing.T) {
 		"":                              {0, "Saved snapshot"},
 		"-service=":                     {0, "Saved snapshot"},
 		"-aws-s3-bucket=":               {1, "bucket name is empty"},
-		"-aws-s3-region=r":              {0, "WARNING: the S3 bucket name is empty"},
+		"-aws-s3-region=r":              {1, "bucket name is empty"},
 		"-aws-s3-bucket= -local-path=.": {0, "WARNING: the S3 bucket name is empty"},
 		"-datacenter=":                  {0, "WARNING: -datacenter is empty"},
 		"-local-path=":                  {1, "must be an existing directory"},
@@ -198,7 +198,7 @@ func TestSnapshotAgentFileWithoutBucket(t *testing.T) {
 		status int
 		warns  bool
 	}{
-		`aws_storage{s3_region="r"}`:                                      {0, true},
+		`aws_storage{s3_region="r"}`:                                      {1, false},
 		`aws_storage{s3_region="r"} local_storage{path="."}`:              {0, true},
 		`aws_storage{s3_bucket="" s3_key_prefix="consul-snapshot"}`:       {0, false},
 		`aws_storage{s3_bucket="" s3_key_prefix=""}`:                      {0, false},

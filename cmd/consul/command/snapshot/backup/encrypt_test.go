@@ -16,11 +16,11 @@ import (
 
 var (
 	mixedNames = []string{
-		"consul-1479360073448728781.snap.age", "consul-1479360073448728782.snap", "consul-1479360073448728783.snap.gpg",
-		"consul-1479360073448728784.snap.age", "consul-1479360073448728785.snap",
+		"consul-1479360073448728781-dc1-3f9a61c07be2.snap.age", "consul-1479360073448728782-dc1-3f9a61c07be2.snap", "consul-1479360073448728783-dc1-3f9a61c07be2.snap.gpg",
+		"consul-1479360073448728784-dc1-3f9a61c07be2.snap.age", "consul-1479360073448728785-dc1-3f9a61c07be2.snap",
 	}
 	// mixedRetained matches the names after a save with -retain=3, and captures the new one.
-	mixedRetained = regexp.MustCompile(`^` + strings.Join(mixedNames[2:], " ") + ` (consul-\d{19}\.snap\.age)$`)
+	mixedRetained = regexp.MustCompile(`^` + strings.Join(mixedNames[2:], " ") + ` (consul-\d{19}-dc1-3f9a61c07be2\.snap\.age)$`)
 )
 
 func configWith(t *testing.T, format string, args ...any) string {

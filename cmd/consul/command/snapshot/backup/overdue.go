@@ -15,6 +15,7 @@ import (
 // also works while the runner is blocked.
 type backupAge struct {
 	agent    *api.Client
+	source   *source
 	store    snapshotStore
 	lockKey  string
 	interval time.Duration
@@ -106,7 +107,7 @@ func (b *backupAge) refresh(ctx context.Context, h snapshotHealth, now time.Time
 		b.recordLock(lock, now)
 	}
 	if b.age(now) > b.limit() || b.unresolved(h) { // cron jobs and earlier releases announce nothing
-		stored, _ := b.store.newest(ctx)
+		stored, _ := b.store.newest(ctx, b.source.knownOrigin)
 		b.record(announcement{Saved: stored}, now)
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
+	"github.com/actor-consul/consul/cmd/consul/command/snapshot/snapshottest"
 )
 
 func TestBackupAge(t *testing.T) {
@@ -93,6 +94,8 @@ func TestStandbyHealth(t *testing.T) {
 					t.Errorf("a check is critical: %s", body)
 				}
 				switch {
+				case r.URL.Path == "/v1/snapshot":
+					_, _ = w.Write(snapshottest.Archive(t))
 				case r.URL.Path == "/v1/session/create" && tt.denied:
 					w.WriteHeader(http.StatusForbidden)
 				case r.URL.Path == "/v1/session/create":
@@ -109,7 +112,7 @@ func TestStandbyHealth(t *testing.T) {
 			defer server.Close()
 			defer close(closed)
 			dir := t.TempDir()
-			if err := os.WriteFile(filepath.Join(dir, "consul-1600000000000000000.snap"), nil, 0o600); err != nil {
+			if err := os.WriteFile(filepath.Join(dir, "consul-1600000000000000000-dc1-3f9a61c07be2.snap"), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
 			var log bytes.Buffer

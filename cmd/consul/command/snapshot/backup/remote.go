@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"filippo.io/age"
-	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/cloud/s3"
 	"github.com/actor-consul/consul/cmd/consul/command/snapshot"
+	"github.com/actor-consul/consul/messages/archive"
 )
 
 // remoteStore keeps archives in a bucket.
@@ -38,18 +38,21 @@ func folderOf(prefix string) string {
 	return prefix + "/"
 }
 
-func (s *remoteStore) newest(ctx context.Context) (time.Time, error) {
+func (s *remoteStore) newest(ctx context.Context, origin originFunc) (time.Time, error) {
 	if s.static != "" {
 		return s.bucket.Modified(ctx, s.static)
 	}
 	names, err := s.bucket.Names(ctx, s.folder, archiveStart)
-	return savedAt(newestID(names)), err
+	if err != nil {
+		return time.Time{}, err
+	}
+	return newestAmong(ctx, names, origin)
 }
 
 // save implements snapshotStore. The storage has an object only when it was received completely. If it cannot be read back as
 // it was sent, it is deleted.
-func (s *remoteStore) save(ctx context.Context, agent *api.Client, stale bool) (a savedArchive, err error) {
-	key, err := s.next(ctx, &a)
+func (s *remoteStore) save(ctx context.Context, in *snapshot.Incoming) (a savedArchive, err error) {
+	key, err := s.next(ctx, in.Origin, &a)
 	if err != nil {
 		return a, err
 	}
@@ -58,7 +61,7 @@ func (s *remoteStore) save(ctx context.Context, agent *api.Client, stale bool) (
 		return a, err
 	}
 	defer func() { err = errors.Join(err, f.Close(), os.Remove(f.Name())) }()
-	if a.index, err = snapshot.Download(ctx, agent, stale, f, s.recipients); err != nil {
+	if err := in.Save(f, s.recipients); err != nil {
 		return a, err
 	}
 	info, err := f.Stat()
@@ -76,18 +79,18 @@ func (s *remoteStore) save(ctx context.Context, agent *api.Client, stale bool) (
 }
 
 // next chooses the ID and the key of a new archive.
-func (s *remoteStore) next(ctx context.Context, a *savedArchive) (key string, err error) {
+func (s *remoteStore) next(ctx context.Context, origin archive.Origin, a *savedArchive) (key string, err error) {
 	var names []string
 	if s.rotates() { // without it, the credentials need not list the bucket
 		if names, err = s.bucket.Names(ctx, s.folder, archiveStart); err != nil {
 			return "", err
 		}
 	}
-	a.id = nextID(time.Now(), newestID(names))
+	a.id = nextID(time.Now(), newestID(names, origin))
 	if s.static != "" {
 		return s.static, nil
 	}
-	return s.folder + archiveName(a.id, s.recipients), nil
+	return s.folder + archiveName(a.id, origin, s.recipients), nil
 }
 
 // discard deletes an archive that cannot be read back, and returns why it cannot. An archive with a static name stays: it has
@@ -107,7 +110,7 @@ func (s *remoteStore) discard(ctx context.Context, key string, reason error) err
 // rotates reports whether old archives are deleted.
 func (s *remoteStore) rotates() bool { return s.retain > 0 && s.static == "" }
 
-func (s *remoteStore) prune(ctx context.Context) (removed []string, err error) {
+func (s *remoteStore) prune(ctx context.Context, origin archive.Origin) (removed []string, err error) {
 	if !s.rotates() {
 		return nil, nil
 	}
@@ -115,7 +118,7 @@ func (s *remoteStore) prune(ctx context.Context) (removed []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range expired(names, s.retain, time.Now()) {
+	for _, name := range expired(names, origin, s.retain, time.Now()) {
 		if err := s.bucket.Remove(ctx, s.folder+name); err != nil {
 			return removed, err
 		}

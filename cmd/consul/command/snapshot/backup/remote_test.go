@@ -34,7 +34,7 @@ func toBucket(t *testing.T, server *s3test.Server, more ...string) []string {
 
 // TestSnapshotAgentBucket saves single archives to a bucket that has other objects, too.
 func TestSnapshotAgentBucket(t *testing.T) {
-	const old1, old2 = "consul-1479360073448728784.snap", "consul-1479360073448728785.snap"
+	const old1, old2 = "consul-1479360073448728784-dc1-3f9a61c07be2.snap", "consul-1479360073448728785-dc1-3f9a61c07be2.snap"
 	others := []string{"consul-1.snap", "consul-snapshot/consul-1.snap", "consul-snapshot/consul-x.snap", "consul-snapshot/x/" + old1, "x/" + old1}
 	for name, tt := range map[string]struct {
 		args      []string
@@ -63,7 +63,7 @@ func TestSnapshotAgentBucket(t *testing.T) {
 					continue
 				}
 				if data, _ := server.Get(key); bytes.Equal(data, f.Archive) {
-					key = regexp.MustCompile(`consul-\d{19}\.snap$`).ReplaceAllString(key, "NEW")
+					key = regexp.MustCompile(`consul-\d{19}-dc1-3f9a61c07be2\.snap$`).ReplaceAllString(key, "NEW")
 				}
 				got = append(got, key)
 			}
@@ -81,7 +81,7 @@ func TestSnapshotAgentBucket(t *testing.T) {
 func TestSnapshotAgentBucketFails(t *testing.T) {
 	run := (&snapshottest.Agent{}).Serve(t)
 	server := s3test.Start(t)
-	server.Set("consul-snapshot/consul-1479360073448728784.snap", nil)
+	server.Set("consul-snapshot/consul-1479360073448728784-dc1-3f9a61c07be2.snap", nil)
 	var refused atomic.Value
 	refused.Store(http.MethodPut)
 	server.Intercept = func(w http.ResponseWriter, r *http.Request) bool {

@@ -21,6 +21,7 @@ type snapshotRunner struct {
 	agent    *api.Client
 	explain  func(error) error // adds a remedy to the error of a request
 	log      hclog.Logger
+	source   *source
 	store    snapshotStore
 	schedule snapshotSchedule
 	service  *snapshotService // nil without one
@@ -78,16 +79,18 @@ func (r *snapshotRunner) measure(leads bool) {
 func (r *snapshotRunner) remember(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, snapshotTime)
 	defer cancel()
-	if at, err := r.store.newest(ctx); err == nil && at.After(r.schedule.saved) {
+	if at, err := r.store.newest(ctx, r.source.origin); err == nil && at.After(r.schedule.saved) {
 		r.schedule.saved = at
 	}
 }
 
 // saveOnce saves one snapshot, and reports whether that has succeeded.
 func (r *snapshotRunner) saveOnce(ctx context.Context) bool {
-	r.remember(ctx)
 	err := r.save(ctx)
 	if err != nil {
+		if r.metrics != nil {
+			r.remember(ctx)
+		}
 		r.schedule.fail(time.Now(), err)
 	}
 	r.measure(false)
@@ -190,7 +193,12 @@ func (r *snapshotRunner) wait(ctx context.Context) bool {
 func (r *snapshotRunner) save(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, max(r.schedule.interval, snapshotTime))
 	defer cancel()
-	saved, err := r.store.save(limited, r.agent, r.stale)
+	var saved savedArchive
+	in, err := r.source.request(limited, r.stale)
+	if err == nil {
+		defer in.Close()
+		saved, err = r.store.save(limited, in)
+	}
 	if err != nil {
 		err = r.explain(err)
 		if ctx.Err() == nil {
@@ -202,12 +210,8 @@ func (r *snapshotRunner) save(ctx context.Context) error {
 	}
 	r.schedule.succeed(time.Now(), saved.size)
 	snapshot.ConfirmStored(ctx, r.agent)
-	facts := []any{"index", saved.index, "bytes", saved.size}
-	if saved.place != "" {
-		facts = append(facts, "object", saved.place)
-	}
-	r.log.Info(fmt.Sprintf("Saved snapshot %d", saved.id), facts...)
-	removed, err := r.store.prune(limited)
+	r.log.Info(fmt.Sprintf("Saved snapshot %d", saved.id), "index", in.Index, "bytes", saved.size, "object", saved.place)
+	removed, err := r.store.prune(limited, in.Origin)
 	for _, name := range removed {
 		r.log.Info("Deleted old snapshot " + name)
 	}

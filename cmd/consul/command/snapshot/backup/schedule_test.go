@@ -7,16 +7,20 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/cmd/consul/command/snapshot/snapshottest"
+	"github.com/actor-consul/consul/messages/archive"
 )
 
 func TestExpired(t *testing.T) {
 	const (
-		one, two, three = "consul-1479360073448728784.snap", "consul-1479360073448728785.snap", "consul-1600000000000000000.snap"
-		abandoned       = ".consul-1479360073448728784.snap.123.unverified"
-		unfinished      = ".consul-1600000000000000000.snap.123.unverified"
+		one, two, three = "consul-1479360073448728784-dc1-3f9a61c07be2.snap", "consul-1479360073448728785-dc1-3f9a61c07be2.snap", "consul-1600000000000000000-dc1-3f9a61c07be2.snap"
+		abandoned       = ".consul-1479360073448728784-dc1-3f9a61c07be2.snap.123.unverified"
+		unfinished      = ".consul-1600000000000000000-dc1-3f9a61c07be2.snap.123.unverified"
 	)
 	now := time.Unix(1600000000, 0)
-	foreign := []string{"consul-backup.snap", "consul-12.snap", "consul-1479360073448728784.snap.gz", "xconsul-1479360073448728784.snap", "consul-9999999999999999999.snap", ".consul-x.snap.1.unverified", "state.db"}
+	origin := archive.Origin{snapshottest.Cluster}
+	foreign := []string{"consul-backup.snap", "consul-12.snap", "consul-1479360073448728784-dc1-3f9a61c07be2.snap.gz", "xconsul-1479360073448728784-dc1-3f9a61c07be2.snap", "consul-9999999999999999999.snap", ".consul-x.snap.1.unverified", "state.db"}
 	tests := map[string]struct {
 		names  []string
 		retain int
@@ -31,11 +35,11 @@ func TestExpired(t *testing.T) {
 		"temporary_files":            {[]string{abandoned, unfinished, one}, 1, []string{abandoned}},
 	}
 	for name, tt := range tests {
-		if got := expired(tt.names, tt.retain, now); !slices.Equal(got, tt.want) {
+		if got := expired(tt.names, origin, tt.retain, now); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: %q, want %q", name, got, tt.want)
 		}
 	}
-	if got := newestID(append(foreign, two, three, one)); archiveName(got, nil) != three {
+	if got := newestID(append(foreign, two, three, one), origin); archiveName(got, origin, nil) != three {
 		t.Errorf("the newest is %d", got)
 	}
 	if got := nextID(now, 0); got != now.UnixNano() {

@@ -42,10 +42,22 @@ func State(t testing.TB) []byte {
 // Archive returns an archive of State.
 func Archive(t testing.TB) []byte {
 	t.Helper()
+	return ArchiveOf(t, Cluster, "alder")
+}
+
+// Cluster is the name of the cluster in Archive.
+const Cluster = "dc1-3f9a61c07be2"
+
+// ArchiveOf returns an archive of State from a cluster with these server IDs. Consul's clusters have no name.
+func ArchiveOf(t testing.TB, cluster string, servers ...raft.ServerID) []byte {
+	t.Helper()
 	var b bytes.Buffer
 	state := State(t)
 	meta := &raft.SnapshotMeta{Version: 1, ID: "2-7-1602222343947", Index: 7, Term: 2, Size: int64(len(state))}
-	if err := archive.Write(&b, meta, bytes.NewReader(state)); err != nil {
+	for _, id := range servers {
+		meta.Configuration.Servers = append(meta.Configuration.Servers, raft.Server{ID: id})
+	}
+	if err := archive.WriteFor(cluster, &b, meta, bytes.NewReader(state)); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
