@@ -382,6 +382,9 @@ type RestoreSnapshot struct {
 // SnapshotRestored is the answer to RestoreSnapshot.
 type SnapshotRestored struct {
 	Index uint64 // of the last log entry in the snapshot; the log continues with a greater one
+	// UndoFile is the path of an archive of the replaced state. It is empty without a data directory, or if the servers were waiting
+	// for a restore.
+	UndoFile string
 }
 
 // StateRestored reports that a snapshot has replaced the state. Either an operator

@@ -168,6 +168,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	}
 	if cfg.Server && cfg.DataDir != "" {
 		b.fsm.KeepChanges(filepath.Join(cfg.DataDir, "raft", "changes"))
+		b.fsm.KeepGaps(filepath.Join(cfg.DataDir, "raft", "entry-not-applied"))
 	}
 	b.memory = memory.New(cfg.RequestMemory, cfg.Memory)
 	b.jobs.Explained = b.explainsFailure

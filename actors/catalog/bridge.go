@@ -30,6 +30,7 @@ type (
 		Reasons map[wire.MessageType]error // for the last skipped record of each type
 		Kept    map[wire.MessageType]int   // records without a use here, which are in our snapshots again
 		Merged  error                      // names a namespace or partition whose objects are now in the default one
+		Missing string                     // describes an entry that the state lacked when this server took the snapshot
 
 		chunks chunks // of entries that were incomplete in the snapshot
 	}

@@ -276,3 +276,21 @@ func TestRestoreRevokesNoServerThatAwaitsAdoption(t *testing.T) {
 		}
 	}
 }
+
+func TestUndoDropsTheOtherClustersClients(t *testing.T) {
+	f, other := newSecureFSM(t, "a"), newSecureFSM(t, "b")
+	f.join("own", false)
+	other.join("absent", false)
+	moved := other.join("moved", false)
+	before := persist(t, f.FSM)
+
+	f.restore(persist(t, other.FSM))
+	f.restore(persist(t, f.FSM)) // a later backup keeps them
+	f.expect("absent moved own", "", "a-management b-management a-own b-absent b-moved")
+	moved.Applied = "a version of this cluster"
+	f.write(enroll.Nodes.Put(moved.Name, moved))
+	f.join("later", false)
+
+	f.restore(before)
+	f.expect("later moved own", "", "a-management a-own a-later b-moved")
+}

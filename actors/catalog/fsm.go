@@ -43,6 +43,8 @@ type FSM struct {
 	restoreIndex uint64                    // log index at which the next restored snapshot takes effect
 	prepare      func(*state.Store)        // is called for each new store; may be nil
 	changesFile  changesFile
+	gap          gap
+	gapFile      gapFile
 
 	unappliedACLs []*raft.Log // see SetUnapplied
 }
@@ -168,13 +170,13 @@ func (f *FSM) skip(t wire.MessageType, index uint64, reason string) error {
 	f.store.Load().Advance(index)
 	if !f.skipped[t] {
 		f.skipped[t] = true
-		f.notify(&entrySkipped{Type: t, Index: index, Reason: reason})
+		f.omitted(index, &entrySkipped{Type: t, Index: index, Reason: reason})
 	}
 	return fmt.Errorf("log entry %d (%s) was skipped: %s", index, t, reason)
 }
 
 func (f *FSM) unreadable(t wire.MessageType, index uint64, err error) error {
 	f.store.Load().Advance(index)
-	f.notify(&entryUnreadable{Type: t, Index: index, Err: err})
+	f.omitted(index, &entryUnreadable{Type: t, Index: index, Err: err})
 	return fmt.Errorf("log entry %d (%s): %w", index, t, err)
 }

@@ -35,6 +35,9 @@ func missing(event fsmEvent) string {
 	case *entryUnreadable:
 		return fmt.Sprintf("log entry %d (%s) cannot be decoded", e.Index, e.Type)
 	case *restored:
+		if e.Missing != "" {
+			return e.Missing
+		}
 		// Other skipped records, such as legacy tokens, are obsolete on every server.
 		if n := e.Skipped[wire.ConfigEntryRequestType]; n > 0 {
 			return fmt.Sprintf("%d of the config entries in snapshot %d cannot be decoded", n, e.Index)

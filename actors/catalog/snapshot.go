@@ -31,7 +31,7 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.Err(); err != nil {
 		return nil, err
 	}
-	return snapshot{f.View(), f.chunks.record(), f.changesFile}, nil
+	return snapshot{f.View(), f.chunks.record(), f.changesFile, f.gap, f.gapFile}, nil
 }
 
 // snapshot writes a view, while the FSM applies further entries.
@@ -39,6 +39,8 @@ type snapshot struct {
 	view    *state.View
 	chunks  *chunkRecord // nil if there are no incomplete entries
 	changes changesFile
+	gap     gap
+	gapFile gapFile
 }
 
 // Persist implements raft.FSMSnapshot.
@@ -46,12 +48,25 @@ func (s snapshot) Persist(sink raft.SnapshotSink) error {
 	if err := writeState(sink, s.view, s.chunks); err != nil {
 		return errors.Join(fmt.Errorf("write the state to snapshot %s: %w", sink.ID(), err), sink.Cancel())
 	}
+	if err := s.gapFile.write(sink.ID(), s.gap); err != nil {
+		return errors.Join(fmt.Errorf("record that snapshot %s lacks an entry: %w", sink.ID(), err), sink.Cancel())
+	}
 	s.changes.write(sink.ID(), s.view)
 	return sink.Close()
 }
 
 // Release implements raft.FSMSnapshot. It does nothing.
 func (snapshot) Release() {}
+
+// ReplacedState returns a function that writes the current state as a snapshot, or nil if the state only waits for a restore. Raft
+// saves it before a restore. Any goroutine may call it.
+func (f *FSM) ReplacedState() func(io.Writer) error {
+	view := f.View()
+	if view.AwaitsRestore() {
+		return nil
+	}
+	return func(w io.Writer) error { return WriteState(w, view) }
+}
 
 // WriteState writes a view to w as a snapshot.
 func WriteState(w io.Writer, view *state.View) error { return writeState(w, view, nil) }
@@ -127,7 +142,9 @@ func (f *FSM) replaceState(by *state.Store, result *restored) {
 	f.changesFile.read(f.restoreIndex, by)
 	f.store.Swap(by).Abandon()
 	f.buildLoggedACLs()
-	f.notify(result)
+	f.gap = f.gapFile.read(f.restoreIndex)
+	result.Missing = f.gap.Detail
+	f.omitted(f.restoreIndex, result)
 }
 
 // readState reads a snapshot. It never panics, and its memory use is limited to a small

@@ -67,13 +67,18 @@ func snapshotStored(r *request) (*answer, error) {
 func snapshotRestore(r *request) (*answer, error) {
 	t := r.chunkTimeout(r.api.cfg.Limits.BodyTimeout)
 	body := &timeoutReader{ctx: r.Context(), body: r.Body, chunkTimeout: t}
-	if _, err := r.access().Snapshot(r.Context(), r.snapshot(wire.SnapshotRestore), body); err != nil {
+	restored, err := r.access().Snapshot(r.Context(), r.snapshot(wire.SnapshotRestore), body)
+	if err != nil {
 		if body.stalled() {
 			err = incompleteBody(fmt.Errorf("no data arrived for %s (http_config.read_timeout)", t.timeout))
 		}
 		return nil, err
 	}
 	_ = t.control.SetReadDeadline(time.Time{}) // tests have no connection to set it on
+	if undo := restored.Undo; undo != nil {
+		r.out.Header().Set(wire.SnapshotUndoServerHeader, undo.Server)
+		r.out.Header().Set(wire.SnapshotUndoFileHeader, undo.File)
+	}
 	return emptyAnswer, nil
 }
 

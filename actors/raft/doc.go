@@ -25,9 +25,10 @@
 // confirmations that were asked for after the request arrived count. All requests that
 // arrive during one round of confirmations share the next round.
 //
-// An archive is restored completely or not at all, because raft cannot undo a restore.
+// An archive is restored completely or not at all, because raft cannot roll a restore back.
 // The actor first copies the archive to a scratch file, verifies its checksums, and has
-// the state machine check that it can read the state.
+// the state machine check that it can read the state. The leader saves the replaced state in
+// DIR/before-restore (undo.go).
 //
 // # Files below DIR/raft
 //

@@ -77,13 +77,14 @@ func (r *reserve) release(cause error) bool {
 	return true
 }
 
-// keepReserve keeps the reserve at its size, and shortens the log when the reserve was released.
+// keepReserve keeps the reserve at its size, and shortens the log when the reserve was released. It also deletes expired undo files.
 func (n *node) keepReserve() {
 	tick := time.NewTicker(reserveInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
+			n.pruneUndoFiles()
 			var snapshot int64
 			if all, err := n.snapshots.List(); err == nil && len(all) > 0 {
 				snapshot = all[0].Size

@@ -64,7 +64,8 @@ func (n *node) restore(msg *archiveReceived) {
 		n.fsm.checked.Store(&msg.received)
 		defer n.fsm.checked.Store(nil)
 		state := n.readAhead(msg.state)
-		amended := io.MultiReader(state, &amendment{n: n, to: &msg.received})
+		undo := &undoStep{n: n}
+		amended := io.MultiReader(state, &amendment{n: n, to: &msg.received}, undo)
 		err := writeError(n.raft.Restore(msg.meta, archiveSource{whileRunning{n.stream.ctx, amended}, n}, 0))
 		n.restores.end()
 		_ = state.Close()
@@ -72,13 +73,16 @@ func (n *node) restore(msg *archiveReceived) {
 		if errors.Is(err, messages.ErrNotLeader) { // raft returns it before a restore, but also after it has restored the state here
 			err = messages.ErrLeadershipLost
 		}
+		if undo.err != nil { // the library's copy of it cannot be unwrapped
+			err = undo.err
+		}
 		if err != nil {
 			n.log.Error("could not restore a snapshot on a quorum of the servers", zap.Error(err))
 		} else {
 			n.log.Info("restored a snapshot on a quorum of the servers", zap.Uint64("index", msg.meta.Index))
 		}
 		n.notify(&restoreDone{}) // first, so that the requester can send the next archive at once
-		msg.req.Settle(messages.SnapshotRestored{Index: msg.meta.Index}, err)
+		msg.req.Settle(messages.SnapshotRestored{Index: msg.meta.Index, UndoFile: undo.file}, err)
 	})
 }
 
@@ -116,11 +120,16 @@ func (a *amendment) compute() error {
 // readAhead unpacks the next part of an archive while the library stores the one before. The cluster accepts no writes
 // during that copy. The caller must close the result.
 func (n *node) readAhead(state io.Reader) io.ReadCloser {
-	r, w := io.Pipe()
-	n.running.Go(func() {
+	return n.pipe(func(w io.Writer) error {
 		_, err := io.Copy(w, state)
-		w.CloseWithError(err)
+		return err
 	})
+}
+
+// pipe runs write on a goroutine, and returns a reader of its output. The caller must close the result.
+func (n *node) pipe(write func(io.Writer) error) io.ReadCloser {
+	r, w := io.Pipe()
+	n.running.Go(func() { w.CloseWithError(guard("write a snapshot", func() error { return write(w) })) })
 	return r
 }
 

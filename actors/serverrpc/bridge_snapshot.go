@@ -98,7 +98,7 @@ func writeSnapshot(to io.Writer, saved *dispatch.SavedSnapshot, why error) error
 	case why != nil:
 		reply.Error = why.Error()
 	case saved != nil:
-		reply.QueryMeta = saved.QueryMeta
+		reply.QueryMeta, reply.Undo = saved.QueryMeta, saved.Undo
 	}
 	if err := wire.NewEncoder(to).Encode(&reply); err != nil || why != nil || saved == nil {
 		return err

@@ -28,4 +28,17 @@ const SnapshotConfirmsHeader = "X-Consul-Confirms-Storage"
 type SnapshotResponse struct {
 	Error string // empty on success
 	QueryMeta
+	Undo *SnapshotUndo `codec:",omitempty"` // after a SnapshotRestore, if the leader has saved the replaced state
 }
+
+// SnapshotUndo locates the snapshot that undoes a restore.
+type SnapshotUndo struct {
+	Server string // the address of the server that has the file
+	File   string
+}
+
+// These response headers carry SnapshotUndo in the HTTP API.
+const (
+	SnapshotUndoServerHeader = "X-Consul-Undo-Server"
+	SnapshotUndoFileHeader   = "X-Consul-Undo-File"
+)

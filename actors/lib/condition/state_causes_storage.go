@@ -61,10 +61,9 @@ var (
 var EntryNotApplied = define(Definition{
 	Cause: "entry-not-applied", Severity: statusrpc.Warning, Summary: "A server cannot apply an entry, so its state may differ from the others'",
 	Remedy: []statusrpc.Step{
-		{Text: "If another server does not report it, make that one the leader. Then replace {node} with a new server of that one's release. " +
-			"A restart can clear the warning, but does not repair the state."},
-		{Text: "If every server reports it, none has the entry. Read the cause in the log of {node}. The warning clears when a server " +
-			"restarts after its next snapshot."},
+		{Text: "If another server does not report it, make that one the leader. Then replace {node} with a new server of that one's release."},
+		{Text: "If every server reports it, none has the entry. Read the cause in the log of {node}. To clear the warning, stop the server " +
+			"after its next snapshot, and delete raft/entry-not-applied in its data directory."},
 	},
 })
 

@@ -22,6 +22,13 @@ type SavedSnapshot struct {
 	wire.QueryMeta
 	Archive io.ReadCloser
 	Size    int64 // in bytes; -1: not known
+
+	Undo *wire.SnapshotUndo // after a restore; nil if the leader has not saved the replaced state
+}
+
+// restored is the result of a restore, whose archive is empty.
+func restored(undo *wire.SnapshotUndo) *SavedSnapshot {
+	return &SavedSnapshot{Archive: io.NopCloser(io.MultiReader()), Undo: undo}
 }
 
 // Snapshot saves the state, or restores the archive in, as args say. A saved archive has all
@@ -29,7 +36,7 @@ type SavedSnapshot struct {
 // read for a restore only. Once Snapshot has returned, reads of in must fail (see
 // messages.RestoreSnapshot).
 //
-// After a restore, SavedSnapshot is nil. If the error of a restore wraps
+// After a restore, SavedSnapshot has only Undo. If the error of a restore wraps
 // messages.ErrLeadershipLost, messages.ErrCrashed or ctx's own, it is unknown whether the state
 // was restored.
 func (a Access) Snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.Reader) (*SavedSnapshot, error) {
@@ -105,13 +112,24 @@ func (a Access) snapshot(ctx context.Context, args *wire.SnapshotRequest, in io.
 				return nil, err
 			}
 		}
-		_, err := ask.Do(ctx, a.cfg.Raft, &messages.RestoreSnapshot{Archive: in})
-		return nil, err
+		return a.restore(ctx, in, s.LeaderAddr)
 	}
 	if err := a.mayAnswer(ctx, &wire.QueryOptions{}); err != nil {
 		return nil, err
 	}
 	return a.save(ctx, args)
+}
+
+// restore passes an archive to the raft actor of this server, which has the address self.
+func (a Access) restore(ctx context.Context, in io.Reader, self string) (*SavedSnapshot, error) {
+	done, err := ask.Do(ctx, a.cfg.Raft, &messages.RestoreSnapshot{Archive: in})
+	switch {
+	case err != nil:
+		return nil, err
+	case done.UndoFile == "":
+		return restored(nil), nil
+	}
+	return restored(&wire.SnapshotUndo{Server: self, File: done.UndoFile}), nil
 }
 
 // save gets an archive from the raft actor of this server. It fills in the QueryMeta first, so
@@ -167,7 +185,7 @@ func (inv *Invoker) snapshotOf(ctx context.Context, dc, address string, args *wi
 	case err != nil:
 		return nil, retriableIfLeaving(err)
 	case args.Op == wire.SnapshotRestore:
-		return nil, archive.Close()
+		return restored(reply.Undo), archive.Close()
 	}
 	saved := &SavedSnapshot{QueryMeta: reply.QueryMeta, Archive: archive, Size: -1}
 	if a, ok := archive.(interface{ Size() int64 }); ok {

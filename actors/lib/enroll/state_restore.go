@@ -67,6 +67,9 @@ func (r *restore) keep(cluster *Cluster) error {
 	}
 	foreign := origin == nil || origin.ID != cluster.ID
 	records := r.running.SystemMetadataWithPrefix(nil, Prefix)
+	if !foreign {
+		records = slices.DeleteFunc(slices.Clone(records), func(e *wire.SystemMetadataEntry) bool { return r.undoes(e.Key, e.Value) })
+	}
 	for _, e := range records {
 		r.values[e.Key] = e.Value
 	}
@@ -87,7 +90,19 @@ func (r *restore) keep(cluster *Cluster) error {
 	if dns := r.running.ACLPolicy(nil, DNSPolicy.ID); dns != nil {
 		r.keepPolicy(dns, !foreign || dns.Rules != DNSPolicy.Rules) // a new cluster's default must not widen an edited policy
 	}
-	return r.settleNodes(cluster, foreign)
+	return r.settleNodes(cluster, origin, foreign)
+}
+
+// importedVersion is the Node.Applied of a client that came with an unrelated cluster's snapshot, until it confirms this cluster's keys.
+const importedVersion = "imported"
+
+// undoes reports whether a record enrolls an imported client that the saved state lacks. Undoing a wrong restore must not keep it.
+func (r *restore) undoes(key, value string) bool {
+	if !strings.HasPrefix(key, Nodes.prefix) {
+		return false
+	}
+	n, _ := Nodes.decode(key, value)
+	return n != nil && n.Applied == importedVersion && !Nodes.Has(r.saved, n.Name)
 }
 
 // keepMembers keeps the catalog entries of enrolled nodes that are newer than the snapshot. A rotation would take a missing node for
@@ -98,14 +113,14 @@ func (r *restore) keepMembers() {
 		_, check := r.running.NodeCheck(nil, n.Node, wire.SerfCheckID)
 		_, byName := r.saved.Node(nil, n.Node)
 		_, byID := r.saved.NodeByID(nil, n.ID)
-		if check != nil && byName == nil && byID == nil && Nodes.Has(r.running, n.Node) {
+		if check != nil && byName == nil && byID == nil && r.values[Nodes.Key(n.Node)] != "" {
 			r.Members = append(r.Members, state.Member{Node: n, Check: check})
 		}
 	}
 }
 
 // settleNodes decides about the saved nodes that the running cluster does not know. Only a different cluster's clients stay enrolled.
-func (r *restore) settleNodes(cluster *Cluster, foreign bool) error {
+func (r *restore) settleNodes(cluster, origin *Cluster, foreign bool) error {
 	enrolled, errEnrolled := Nodes.All(r.saved)
 	removed, errRemoved := Removed.All(r.saved)
 	if err := errors.Join(errEnrolled, errRemoved); err != nil {
@@ -135,6 +150,9 @@ func (r *restore) settleNodes(cluster *Cluster, foreign bool) error {
 		case holder != nil || byName != byID: // a different machine has its name or ID, as the client learns when it tries to join
 			r.keepTokens(n.Accessors())
 		default:
+			if !cluster.Continues(origin) {
+				n.Applied = importedVersion
+			}
 			r.values[Nodes.Key(n.Name)] = toJSON(n)
 		}
 	}

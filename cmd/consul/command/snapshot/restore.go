@@ -32,7 +32,7 @@ func newSnapshotRestoreCommand(ui cli.UI) cli.Command {
 		Summary:  "Restore the servers' state from a snapshot",
 		About: `
 Replaces the servers' state with the snapshot in FILE, or from standard input
-for -. All writes since the snapshot was saved are lost. The peer set does not
+for -. It discards all writes since the snapshot. The peer set does not
 change, even if the snapshot is from another cluster, and the servers register
 themselves and the current members in the catalog again. A cluster that was
 started with -secure also keeps its credentials. Servers that were rebuilt from
@@ -41,6 +41,9 @@ the saved cluster's server.token take the snapshot's credentials instead.
 A mesh CA that has retired a key since the snapshot is kept with its
 configuration, so that the key does not sign again. To undo such a change, use
 "consul connect ca set-config".
+
+The leader first saves the state that it replaces, and the command prints that
+file's path. To undo the restore, restore that file.
 
 Nothing changes if the snapshot is corrupt or incomplete. Restoring is meant
 for disaster recovery, and does not tolerate a server failure while it runs.
@@ -72,10 +75,13 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
-	agent, ok := c.Client()
+	cfg := c.HTTP.Config()
+	agent, ok := c.Connect(cfg)
 	if !ok {
 		return 1
 	}
+	undo := &undoRecorder{next: cfg.HttpClient.Transport}
+	cfg.HttpClient.Transport = undo
 	f, summary, err := c.openVerified(operands[0])
 	if err != nil {
 		return c.Failed("Error opening snapshot file: %s", withRemedy(err))
@@ -109,6 +115,9 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 			return c.Failed("Error restoring snapshot: %s%s", c.HTTP.Explain(err), unknownOutcomeAdvice(ctx, err))
 		}
 		c.UI.Output("Restored snapshot")
+		if undo.File != "" {
+			c.UI.Warn(undo.advice(ctx, agent))
+		}
 		if warning := isolationWarning(agent, summary); warning != "" {
 			c.UI.Warn(warning)
 		}
