@@ -87,7 +87,7 @@ func snapshotOperations() []openapi.Operation {
 		{Request: "GET /v1/snapshot", ID: "saveSnapshot", Summary: "Download a snapshot of the cluster's state",
 			Permission: "acl:write", Query: "dc stale", Response: openapi.Raw(typeArchive)},
 		{Request: "PUT /v1/snapshot", ID: "restoreSnapshot", Summary: "Replace the cluster's state with a snapshot",
-			Permission: "acl:write", Query: "dc", Body: openapi.Raw(typeBytes)},
+			Permission: "acl:write", Query: "dc", Body: openapi.Raw(typeBytes), Headers: "X-Consul-Undo-Server X-Consul-Undo-File"},
 		{Request: "PUT /v1/snapshot/stored", ID: "confirmSnapshotStored", Summary: "Confirm that a downloaded snapshot is stored, so that the status counts it",
 			Permission: "acl:write", Query: "dc"},
 		{Request: "GET /v1/snapshot/isolation", ID: "getSnapshotIsolation", Summary: "List the external systems that a restored cluster may not contact yet",

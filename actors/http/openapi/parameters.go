@@ -185,6 +185,8 @@ func responseHeaders() map[string]parameter {
 		"X-Consul-Default-ACL-Policy":       text("The agent's default ACL policy.", "allow", "deny"),
 		"X-Consul-Translate-Addresses":      boolean("Present if `translate_wan_addrs` is enabled."),
 		"X-Consul-ContentHash":              text("The hash to send as `hash` in the next blocking query."),
+		"X-Consul-Undo-Server":              text("The address of the server that has saved the replaced state."),
+		"X-Consul-Undo-File":                text("The path of the snapshot on that server that undoes the restore."),
 		"X-Consul-Warning":                  text("A field of the request that has no effect, and why. The header can repeat."),
 		"X-Consul-Reason":                   text("The reason for the HTTP status."),
 		"X-Cache":                           text("Whether the result came from the agent's cache.", "HIT", "MISS"),

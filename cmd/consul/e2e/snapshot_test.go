@@ -23,6 +23,16 @@ func must(t *testing.T, a *agenttest.Agent, args ...string) (stdout string) {
 	return stdout
 }
 
+// mustRestore is must for a restore, which explains on standard error how to undo it.
+func mustRestore(t *testing.T, a *agenttest.Agent, path string) (stdout string) {
+	t.Helper()
+	stdout, stderr, status := a.Consul("snapshot", "restore", path)
+	if status != 0 || !strings.HasPrefix(stderr, "The previous state is saved") || strings.Count(stderr, "\n") != 2 {
+		t.Fatalf("consul snapshot restore = %d, %q, %q", status, stdout, stderr)
+	}
+	return stdout
+}
+
 func setKey(t *testing.T, a *agenttest.Agent, key, value string) {
 	t.Helper()
 	if _, err := a.Client().KV().Put(&api.KVPair{Key: key, Value: []byte(value)}, nil); err != nil {
@@ -70,7 +80,7 @@ func TestSnapshotOfAnAgent(t *testing.T) {
 		_, _, err := kv.Get("l", &api.QueryOptions{WaitIndex: meta.LastIndex, WaitTime: agenttest.Patience})
 		answered <- err
 	}()
-	if out := must(t, a, "snapshot", "restore", path); out != "Restored snapshot\n" {
+	if out := mustRestore(t, a, path); out != "Restored snapshot\n" {
 		t.Errorf("snapshot restore printed %q", out)
 	}
 	select {
@@ -111,7 +121,7 @@ func TestSnapshotOfAnotherCluster(t *testing.T) {
 
 	fresh := agenttest.StartServer(t, agenttest.Options{Name: "server"})
 	fresh.AwaitOutput("Synced node info$")
-	must(t, fresh, "snapshot", "restore", path)
+	mustRestore(t, fresh, path)
 	id, err := os.ReadFile(filepath.Join(fresh.DataDir, "node-id"))
 	if err != nil {
 		t.Fatal(err)
