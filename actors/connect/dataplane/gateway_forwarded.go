@@ -1,11 +1,22 @@
 package dataplane
 
 import (
+	"net/http"
 	"net/netip"
 	"strings"
 
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
+
+// removedKeys maps whether a client is trusted to the canonical names of its removed headers.
+var removedKeys = map[bool][]string{true: headerKeys(proxy.RemovedHeaders(true)), false: headerKeys(proxy.RemovedHeaders(false))}
+
+func headerKeys(names []string) (keys []string) {
+	for _, name := range names {
+		keys = append(keys, http.CanonicalHeaderKey(name))
+	}
+	return keys
+}
 
 // setForwarded appends the client's address to X-Forwarded-For. It first replaces the forwarded headers of a client that is not trusted.
 func (x *exchange) setForwarded() {
@@ -15,7 +26,7 @@ func (x *exchange) setForwarded() {
 	remote, _ := netip.ParseAddrPort(x.r.RemoteAddr) // gateways listen only on TCP
 	h, client := x.r.Header, remote.Addr().Unmap().WithZone("")
 	trusted := x.plan.Forwarding.Trusts(client)
-	for _, name := range proxy.RemovedHeaders(trusted) {
+	for _, name := range removedKeys[trusted] {
 		delete(h, name)
 	}
 	if !trusted {

@@ -21,7 +21,7 @@ var CommandSelectors = map[string]Selectors{
 	"acl binding-rule update":       {Flags: []string{"selector"}},
 	"acl explain":                   {Flags: []string{"accessor"}},
 	"acl policy create":             {Flags: []string{"valid-datacenter"}},
-	"acl policy update":             {Flags: []string{"id", "rules", "valid-datacenter"}},
+	"acl policy update":             {Flags: []string{"id", "valid-datacenter"}},
 	"catalog nodes":                 {Flags: []string{"service"}},
 	"catalog services":              {Flags: []string{"node"}},
 	"connect expose":                {Flags: []string{"host"}},

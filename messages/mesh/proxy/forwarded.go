@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"net/textproto"
 	"slices"
 
 	"github.com/actor-consul/consul/messages/mesh/match"
@@ -24,27 +23,17 @@ var ForwardedHeaders = []string{
 	"X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Port", "X-Real-Ip", "Forwarded", "X-Envoy-External-Address",
 }
 
-// The headers that a gateway removes before it appends the client's address. A service could read an alias as a later line of the header.
-var (
-	removedIfTrusted   = aliasesOf("X-Forwarded-For")
-	removedIfUntrusted = append(aliasesOf(ForwardedHeaders...), ForwardedHeaders...)
-)
-
-func aliasesOf(headers ...string) (all []string) {
-	for _, name := range headers {
-		for _, alias := range match.HeaderAliases(name) {
-			all = append(all, textproto.CanonicalMIMEHeaderKey(alias))
-		}
-	}
-	return all
-}
-
-// RemovedHeaders returns the canonical names of the headers that a gateway removes from a client's requests. Do not modify the result.
+// RemovedHeaders returns the headers that a gateway removes before it appends the client's address. They include aliases, which a
+// service could read as later lines of the header.
 func RemovedHeaders(trusted bool) []string {
 	if trusted {
-		return removedIfTrusted
+		return match.HeaderAliases("X-Forwarded-For")
 	}
-	return removedIfUntrusted
+	all := slices.Clone(ForwardedHeaders)
+	for _, name := range ForwardedHeaders {
+		all = append(all, match.HeaderAliases(name)...)
+	}
+	return all
 }
 
 // Forwarding returns nil if the gateway leaves the headers unchanged. An invalid setting never adds trust: the result is still usable.

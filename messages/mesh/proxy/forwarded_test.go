@@ -42,7 +42,7 @@ func TestEnvoysClientAddressIsAForwardedHeader(t *testing.T) {
 
 func TestAliasesOfForwardedHeadersAreRemoved(t *testing.T) {
 	for name, want := range map[string][2]bool{ // for an untrusted and a trusted client
-		"X_forwarded_for": {true, true}, "X-Forwarded_for": {true, true}, "X-Forwarded-For": {true, false}, "X_real_ip": {true, false}, "X_user": {},
+		"x_forwarded_for": {true, true}, "x-forwarded_for": {true, true}, "X-Forwarded-For": {true, false}, "x_real_ip": {true, false}, "x_user": {},
 	} {
 		if got := [2]bool{slices.Contains(RemovedHeaders(false), name), slices.Contains(RemovedHeaders(true), name)}; got != want {
 			t.Errorf("%s is removed: %v, want %v", name, got, want)
