@@ -1,6 +1,9 @@
 package messages
 
-import "errors"
+import (
+	"errors"
+	"time"
+)
 
 // ErrNoTTL is returned when a client reports a result for a check that has no TTL:
 // the agent runs such a check itself.
@@ -21,6 +24,15 @@ type ReportCheck struct {
 	Sender string `json:"-"` // the digest of the client's token
 
 	Authorizer LocalAuthorizer
+}
+
+// GetLastPasses asks when each check last showed that its target works.
+//
+// From:  http
+// To:    health
+// Reply: by check ID, the start of the latest probe or the arrival of the latest TTL update, if it passed
+type GetLastPasses struct {
+	Asked[map[string]time.Time]
 }
 
 // RegistrationsChanged lists what was registered or deregistered at this agent. The new LocalView is published first.

@@ -53,6 +53,8 @@ type RegisterService struct {
 	// ReplaceChecks removes the checks of the service that are not in Checks, except for
 	// the one that marks its maintenance mode.
 	ReplaceChecks bool
+	// ReplaceEmbeddedChecks is like ReplaceChecks, but also keeps the checks that were registered separately.
+	ReplaceEmbeddedChecks bool
 	// FromConfig marks a definition from a configuration file. It is not written to
 	// the data directory as well.
 	FromConfig bool

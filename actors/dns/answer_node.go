@@ -1,6 +1,7 @@
 package dns
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -111,43 +112,28 @@ func (localCatalog) hasNodeWithSuffix(q *query, name string) bool {
 // nodeHost returns the address or host name of a node: the one for the IP version of the
 // question if the node has it, else its default address.
 func nodeHost(q *query, node *wire.Node) string {
-	for _, tag := range addressTags(q) {
-		if at := node.TaggedAddresses[tag]; at != "" {
-			return at
-		}
-	}
-	return node.Address
+	return chooseHost(q, node.Address, func(tag string) string { return node.TaggedAddresses[tag] })
 }
 
-// addressTags returns the tags of the tagged addresses that fit the question. They have
-// priority over the default address.
-func addressTags(q *query) []string {
-	t := lanTags
+// chooseHost returns the tagged address that fits the question, or else the default. A question for neither IP version gets the
+// default's version, so that SRV and address lookups agree.
+func chooseHost(q *query, address string, tagged func(tag string) string) string {
+	host, v4, v6 := address, wire.TaggedAddressLANIPv4, wire.TaggedAddressLANIPv6
 	if q.wan {
-		t = wanTags
+		host, v4, v6 = cmp.Or(tagged(wire.TaggedAddressWAN), address), wire.TaggedAddressWANIPv4, wire.TaggedAddressWANIPv6
 	}
-	switch q.qtype {
-	case dns.TypeA:
-		return t.v4
-	case dns.TypeAAAA:
-		return t.v6
-	default:
-		return t.any
+	hostIsV6 := strings.Contains(host, ":")
+	wantsV6 := q.qtype == dns.TypeAAAA || q.qtype != dns.TypeA && hostIsV6
+	tag := v4
+	if wantsV6 {
+		tag = v6
 	}
+	at := tagged(tag)
+	if at == "" || at == address && wantsV6 == hostIsV6 { // an agent copies the address into these tags, which must not hide the wan tag
+		return host
+	}
+	return at
 }
-
-// The tags of addresses, by IP version. any is for questions that ask for neither
-// version.
-var (
-	lanTags = tagsByType{v4: []string{wire.TaggedAddressLANIPv4}, v6: []string{wire.TaggedAddressLANIPv6}}
-	wanTags = tagsByType{
-		v4:  []string{wire.TaggedAddressWANIPv4, wire.TaggedAddressWAN},
-		v6:  []string{wire.TaggedAddressWANIPv6, wire.TaggedAddressWAN},
-		any: []string{wire.TaggedAddressWAN},
-	}
-)
-
-type tagsByType struct{ v4, v6, any []string }
 
 // metaRecords returns a TXT record for each entry of a node's metadata.
 func metaRecords(name string, node *wire.Node, ttl uint32) []dns.RR {

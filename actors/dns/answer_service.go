@@ -217,12 +217,7 @@ func instanceHost(q *query, inst *wire.CheckServiceNode) string {
 // serviceHost returns a service's own address or host name: the one for the IP version of
 // the question if there is one, else the default. It is empty if the service has none.
 func serviceHost(q *query, s *wire.NodeService) string {
-	for _, tag := range addressTags(q) {
-		if at := s.TaggedAddresses[tag].Address; at != "" {
-			return at
-		}
-	}
-	return s.Address
+	return chooseHost(q, s.Address, func(tag string) string { return s.TaggedAddresses[tag].Address })
 }
 
 // servicePort returns the port of a service for its SRV record.
@@ -249,7 +244,7 @@ func (z *zone) srv(q *query, instances []*wire.CheckServiceNode, weights []uint6
 	hosts := make(map[string][]dns.RR, n)
 	described := make(map[string]bool, n) // nodes whose metadata is in the response
 	for i, inst := range instances {
-		key := srvKey{inst.Node.Node, inst.Service.Address, inst.Service.DefaultPort()}
+		key := srvKey{inst.Node.Node, serviceHost(q, inst.Service), inst.Service.DefaultPort()}
 		if _, dup := seen[key]; dup {
 			continue
 		}

@@ -143,6 +143,31 @@ type handle struct {
 	backoff  restartBackoff
 	failed   bool // it has failed and waits for its restart
 	failures int  // in total: tells an outdated restartDue from the current one
+
+	lastPass time.Time // see messages.GetLastPasses; zero unless the latest result passed
+}
+
+func (h *handle) recordResult(status string, at time.Time) {
+	if h.lastPass = at; status != wire.HealthPassing {
+		h.lastPass = time.Time{}
+	}
+}
+
+func (a *healthActor) lastPasses() map[string]time.Time {
+	all := map[string]time.Time{}
+	for id, h := range a.runners {
+		if !h.lastPass.IsZero() {
+			all[id] = h.lastPass
+		}
+	}
+	return all
+}
+
+// probed tells the parent the outcome of a runner's probe, even if a threshold keeps it from changing the check's status.
+type probed struct {
+	runner  *actor.PID
+	status  string
+	started time.Time
 }
 
 // Messages that the actor sends to itself.
@@ -169,6 +194,9 @@ func (a *healthActor) Receive(ctx actor.Context) {
 		a.started(ctx)
 		a.restarting = false
 	case *messages.RegistrationsChanged:
+		for _, id := range msg.Checks { // a restarted service gets its full time to warm up
+			delete(a.criticalSince, id)
+		}
 		a.syncRunners(ctx, msg.Checks, false)
 		a.reevaluateAliases(ctx, msg.Services...)
 	case *messages.ChecksChanged:
@@ -184,6 +212,12 @@ func (a *healthActor) Receive(ctx actor.Context) {
 		}
 	case *messages.ReportCheck:
 		a.reportCheck(ctx, msg)
+	case *probed:
+		if h := a.byPID[msg.runner.Id]; h != nil {
+			h.recordResult(msg.status, msg.started)
+		}
+	case *messages.GetLastPasses:
+		msg.Settle(a.lastPasses(), nil)
 	case *messages.ExtendTTL:
 		if h := a.runners[msg.ID]; h != nil && !h.failed && h.run.TTL > 0 {
 			ctx.Send(h.pid, msg)
@@ -295,6 +329,7 @@ func (a *healthActor) reportCheck(ctx actor.Context, msg *messages.ReportCheck) 
 		msg.Refuse(messages.ErrUnavailable)
 		return
 	}
+	h.recordResult(msg.Status, time.Now())
 	ctx.Send(h.pid, msg)
 }
 

@@ -2,11 +2,13 @@ package health
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -36,7 +38,7 @@ func evaluateResponse(run *wire.CheckType, resp *http.Response, limit int) resul
 	if search {
 		read = wire.MaxCheckBody
 	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(read))) // the part before an error is enough
+	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(read))) // see watchedBody for errors
 	if search && !bytes.Contains(body, []byte(run.BodyContains)) {
 		status = wire.HealthCritical
 		summary += fmt.Sprintf(", but the required text is not in the first %d bytes of the body", len(body))
@@ -47,13 +49,40 @@ func evaluateResponse(run *wire.CheckType, resp *http.Response, limit int) resul
 	return result{status, summary + " Output: " + string(body[:min(len(body), limit)])}
 }
 
+// watchedBody records how a response body arrives.
+type watchedBody struct {
+	io.ReadCloser
+	size                     int
+	opened, lastData, failed time.Time
+	err                      error // the first one, except for the regular end
+}
+
+// Read implements io.Reader.
+func (b *watchedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if n > 0 {
+		b.size, b.lastData = b.size+n, time.Now()
+	}
+	if err != nil && !errors.Is(err, io.EOF) && b.err == nil {
+		b.err, b.failed = err, time.Now()
+	}
+	return n, err
+}
+
+// broken reports whether a client would have failed to read the body. A stream without a declared length may outlast the timeout, if it
+// still sent data in the second half of the wait.
+func (b *watchedBody) broken(length int64, timedOut bool) bool {
+	streaming := timedOut && length < 0 && b.size > 0 && b.lastData.Sub(b.opened) > b.failed.Sub(b.lastData)
+	return b.err != nil && !streaming
+}
+
 // maxDrainedBody limits the bytes that a check reads only to discard them.
 const maxDrainedBody = 16 << 20
 
 // drain reads the rest of a response within the check's timeout, so that the service does not see a connection reset.
 func drain(resp *http.Response) {
 	if resp.StatusCode != http.StatusSwitchingProtocols { // that body is the connection itself, which has no timeout
-		_, _ = io.CopyN(io.Discard, resp.Body, maxDrainedBody) // the result does not depend on the rest
+		_, _ = io.CopyN(io.Discard, resp.Body, maxDrainedBody) // see watchedBody for errors
 	}
 }
 

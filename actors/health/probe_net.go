@@ -56,8 +56,13 @@ func httpRequest(cfg *Config, run *wire.CheckType) probe {
 			return failing("%s", secret.URLError(err))
 		}
 		defer resp.Body.Close()
+		body := &watchedBody{ReadCloser: resp.Body, opened: time.Now()}
+		resp.Body = body
 		r := evaluateResponse(run, resp, outputLimit(cfg, run))
 		drain(resp)
+		if r.status != wire.HealthCritical && body.broken(resp.ContentLength, ctx.Err() != nil) {
+			r = failing("the body is incomplete after %d bytes (%s): %s", body.size, body.err, r.output)
+		}
 		return result{r.status, "HTTP " + method + " " + target.String() + ": " + r.output}
 	}
 }

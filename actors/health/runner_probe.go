@@ -21,7 +21,8 @@ type probeActor struct {
 	probe     probe
 	debouncer debouncer
 	schedule  schedule
-	status    string // of the check after the last result
+	status    string    // of the check after the last result
+	started   time.Time // of the latest probe
 
 	cancel context.CancelFunc // ends the running probe; nil: none is running
 }
@@ -61,7 +62,7 @@ func (a *probeActor) Receive(ctx actor.Context) {
 // startProbe runs the probe on a goroutine.
 func (a *probeActor) startProbe(ctx actor.Context) {
 	base, cancel := context.WithCancel(context.Background())
-	a.cancel = cancel
+	a.cancel, a.started = cancel, time.Now()
 	b := bridge{self: mailbox.Self(ctx), timeout: definition.ProbeTimeout(a.run)}
 	if len(a.run.ScriptArgs) == 0 {
 		go b.runProbe(base, a.probe, a)
@@ -76,6 +77,7 @@ func (a *probeActor) startProbe(ctx actor.Context) {
 func (a *probeActor) probeDone(ctx actor.Context, msg *probeDone) {
 	if msg.result != nil {
 		a.status = a.handleResult(*msg.result)
+		ctx.Send(ctx.Parent(), &probed{ctx.Self(), msg.result.status, a.started})
 	}
 	if msg.finished {
 		a.cancel()

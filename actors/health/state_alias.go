@@ -30,8 +30,8 @@ func aliasResult(run *wire.CheckType, checks []*wire.HealthCheck, exists bool) r
 	for _, c := range checks {
 		failing := fmt.Sprintf("Aliased check %q failing: %s", c.Name, c.Output)
 		switch {
-		case c.Status == wire.HealthCritical:
-			return result{c.Status, failing}
+		case c.IsCritical():
+			return result{wire.HealthCritical, failing}
 		case c.Status == wire.HealthWarning:
 			r = result{c.Status, failing}
 		case r.status == wire.HealthPassing:

@@ -69,6 +69,9 @@ var (
 			if err := r.decodeRegistration(args); err != nil {
 				return err
 			}
+			if err := validateCatalogChecks(append(wire.HealthChecks{args.Check}, args.Checks...)...); err != nil {
+				return err
+			}
 			if args.Service != nil {
 				if err := definition.PortRange(args.Service); err != nil {
 					return newError(http.StatusBadRequest, "Service."+err.Error())

@@ -3,6 +3,7 @@ package http
 import (
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
+	"github.com/actor-consul/consul/actors/lib/unknownfield"
 	"github.com/actor-consul/consul/messages"
 	meshproxy "github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
@@ -50,7 +52,7 @@ func (r *request) warnOf(subject, name string, found []ignored.Warning) {
 }
 
 // warnOfRegistration records the warnings about a decoded registration, and about the unknown fields that decoding has dropped.
-func (r *request) warnOfRegistration(decoded any, unknown []*unknownField) {
+func (r *request) warnOfRegistration(decoded any, unknown []*unknownfield.Field) {
 	var subject, name string
 	switch d := decoded.(type) {
 	case *wire.ServiceDefinition:
@@ -68,23 +70,26 @@ func (r *request) warnOfRegistration(decoded any, unknown []*unknownField) {
 	}
 	found := ignored.Find(subject, decoded)
 	r.warnOf(subject, name, found)
-	r.warnOfUnknown(subject+" "+name, slices.DeleteFunc(unknown, func(f *unknownField) bool {
-		return slices.ContainsFunc(found, func(w ignored.Warning) bool { return strings.HasSuffix("."+w.Path, "."+f.name) })
+	r.warnOfUnknown(subject+" "+name, slices.DeleteFunc(unknown, func(f *unknownfield.Field) bool {
+		return slices.ContainsFunc(found, func(w ignored.Warning) bool { return strings.HasSuffix("."+w.Path, "."+f.Name) })
 	}))
 }
 
 // warnOfUnknown records a warning for each unknown field of an object.
-func (r *request) warnOfUnknown(object string, fields []*unknownField) {
+func (r *request) warnOfUnknown(object string, fields []*unknownfield.Field) {
 	for _, f := range fields[:min(len(fields), maxFieldWarnings)] {
 		r.warnings = append(r.warnings, fieldWarning{shortened(object), "ignored a part of a registration: " + f.Error()})
 	}
 }
 
-// warnOfService records a warning if an older server keeps a service or its sidecar out of the catalog, or an upstream's address
-// is in conflict.
+// warnOfService records a warning if an older server keeps a service or its sidecar out of the catalog, or if its address or an
+// upstream's is in conflict.
 func (r *request) warnOfService(msg *messages.RegisterService) {
 	for ; msg != nil; msg = msg.Sidecar {
 		texts := meshproxy.UpstreamWarnings(msg.Service)
+		if at := msg.Service.TaggedAddresses[wire.TaggedAddressLANIPv4].Address; at != "" && at != msg.Service.Address && net.ParseIP(msg.Service.Address).To4() != nil {
+			texts = append(texts, fmt.Sprintf("DNS returns the tagged address lan_ipv4, %s, instead of the Address %s", at, msg.Service.Address))
+		}
 		if err := r.access().AdmitForwarded(&wire.RegisterRequest{Service: msg.Service}); err != nil {
 			texts = append(texts, fmt.Sprintf("the service %+.160q is registered with this agent, but the catalog is not updated: %s", msg.Service.ID, err))
 		}

@@ -28,6 +28,7 @@ var flags = map[string]func(text string, err error) error{
 	"prune":                   nil,
 	"raw":                     nil,
 	"recurse":                 nil,
+	"replace-embedded-checks": nil,
 	"replace-existing-checks": nil,
 	"reportstop":              nil,
 	"showactor":               nil,

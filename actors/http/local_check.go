@@ -35,6 +35,12 @@ func agentChecks(r *request) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
+	var lastPasses map[string]time.Time
+	if r.flag("timing") {
+		if lastPasses, err = ask.Do(r.Context(), r.api.cfg.Health, &messages.GetLastPasses{}); err != nil {
+			return nil, err
+		}
+	}
 	shown := map[string]*servicehealth.TimedCheck{}
 	view := r.local()
 	for id, c := range view.Checks {
@@ -44,8 +50,8 @@ func agentChecks(r *request) (*answer, error) {
 		}
 		if visible.shows(right) && filter.Match(c) {
 			shown[id] = &servicehealth.TimedCheck{HealthCheck: *withRefusal(view, checkWithTags(c))}
-			if run := view.Runs[id]; run != nil && r.flag("timing") {
-				shown[id].DetectionTime = servicehealth.DetectionTime(run)
+			if r.flag("timing") {
+				shown[id].DetectionTime, shown[id].PassedAgo = servicehealth.Timing(view, id, lastPasses, time.Now())
 			}
 		}
 	}

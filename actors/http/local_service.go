@@ -173,7 +173,9 @@ func agentRegister(r *request) (*answer, error) {
 	}
 	r.warnOfService(msg)
 	msg.ReplaceChecks, msg.Authorizer = r.flag("replace-existing-checks"), r.localAuthorizer()
+	msg.ReplaceEmbeddedChecks = r.flag("replace-embedded-checks")
 	if side := msg.Sidecar; side != nil {
+		side.ReplaceEmbeddedChecks = msg.ReplaceEmbeddedChecks
 		side.ReplaceChecks, side.Authorizer = msg.ReplaceChecks, r.api.localAuthorizer(side.Token)
 	}
 	return r.registerLocalService(msg)

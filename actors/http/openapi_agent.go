@@ -61,7 +61,7 @@ func localOperations() []openapi.Operation {
 		{Request: "GET /v1/agent/service/{service_id}", ID: "getAgentService", Summary: "Get one of the agent's services",
 			Permission: "service:read", Query: "hash wait", Response: openapi.JSON[consul.AgentService](), Headers: "X-Consul-ContentHash", Other: notFoundText()},
 		{Request: "PUT /v1/agent/service/register", ID: "registerService", Summary: "Register a service, with its checks and sidecar proxy",
-			Permission: "service:write", Query: "replace-existing-checks", Body: openapi.JSON[wire.ServiceDefinition](), Headers: "X-Consul-Warning"},
+			Permission: "service:write", Query: "replace-existing-checks replace-embedded-checks", Body: openapi.JSON[wire.ServiceDefinition](), Headers: "X-Consul-Warning"},
 		{Request: "PUT /v1/agent/service/update/{service_id}", ID: "updateService", Summary: "Change a service's tags or metadata",
 			Permission: "service:write", Body: openapi.JSON[wire.ServiceUpdate](), Other: map[int]openapi.Reply{
 				404: notFoundText()[404],

@@ -119,3 +119,6 @@ func (d *duration) UnmarshalJSON(data []byte) error {
 	*d = duration(parsed)
 	return err
 }
+
+// ExactFieldNames implements unknownfield.Exact.
+func (*autopilotJSON) ExactFieldNames() {}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/unknownfield"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -157,15 +158,18 @@ func (r *request) nodeMeta() map[string]string {
 }
 
 // decodeRegistration is decode for registrations. It accepts unknown fields and logs them, because
-// a client may be newer than this agent. But it returns an error if the body names a namespace or a
+// a client may be newer than this agent. But it returns an error for an evident mistake, or if the body names a namespace or a
 // partition, as Consul's community edition does. Objects of two tenants with the same name would
 // otherwise overwrite each other.
 func (r *request) decodeRegistration(into any) error {
 	if err := r.unmarshal("Request decode failed", into); err != nil {
 		return err
 	}
-	unknown := unknownFields(r.body, reflect.TypeOf(into))
-	if err := refuseTenants("Request decode failed", unknown); err != nil {
+	unknown := unknownfield.Find(r.body, reflect.TypeOf(into))
+	if args, ok := into.(*wire.RegisterRequest); ok && slices.ContainsFunc(unknown, (*unknownfield.Field).IsCatalogCheckID) && adoptCheckIDs(r.body, args) {
+		unknown = slices.DeleteFunc(unknown, (*unknownfield.Field).IsCatalogCheckID)
+	}
+	if err := rejectMistakes("Request decode failed", unknown); err != nil {
 		return err
 	}
 	r.warnOfRegistration(into, unknown)

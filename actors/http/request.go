@@ -18,6 +18,7 @@ import (
 	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/fair"
 	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/unknownfield"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -178,7 +179,7 @@ func (r *request) decodeWithPrefix(prefix string, into any) error {
 	if err := r.unmarshal(prefix, into); err != nil {
 		return err
 	}
-	return refuseUnknown(prefix, unknownFields(r.body, reflect.TypeOf(into)))
+	return refuseUnknown(prefix, unknownfield.Find(r.body, reflect.TypeOf(into)))
 }
 
 // unmarshal reads the body as JSON and ignores unknown fields. prefix begins the text of an error.

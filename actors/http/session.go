@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/unknownfield"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -120,17 +121,17 @@ func createSessionArgs(r *request, args *wire.SessionRequest) error {
 	return nil
 }
 
-// decodeSession reads the body. Unknown fields only cause a warning, because Consul ignores them.
+// decodeSession reads the body. Consul ignores unknown fields, so they only cause a warning unless they are evidently mistakes.
 func (r *request) decodeSession(into *wire.Session) error {
 	const prefix = "Request decode failed"
 	if err := r.unmarshal(prefix, into); err != nil {
 		return err
 	}
-	unknown := unknownFields(r.body, reflect.TypeFor[wire.Session]())
+	unknown := unknownfield.Find(r.body, reflect.TypeFor[wire.Session]())
 	for _, f := range unknown[:min(len(unknown), maxFieldWarnings)] {
 		r.warnings = append(r.warnings, fieldWarning{"session", "ignored a part of a session: " + f.Error()})
 	}
-	return refuseTenants(prefix, unknown)
+	return rejectMistakes(prefix, unknown)
 }
 
 // mergeSessionChecks removes the default from one of the two lists of checks if the other list says what is wanted. Checks

@@ -13,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
+	"github.com/actor-consul/consul/actors/lib/unknownfield"
 	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -77,7 +78,7 @@ func txn(r *request) (*answer, error) {
 		}
 		ops[i] = op
 	}
-	if err := r.refuseUnknownInTxn(prefix, ops, unknownFields(r.body, reflect.TypeOf(body))); err != nil {
+	if err := r.refuseUnknownInTxn(prefix, ops, unknownfield.Find(r.body, reflect.TypeOf(body))); err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(ops, isWrite) {
@@ -127,6 +128,11 @@ func (op *txnOp) wire(maxValue int64, datacenter string) (*wire.TxnOp, error) {
 		}
 		return &wire.TxnOp{Service: op.Service}, nil
 	case op.Check != nil:
+		if op.Check.Verb == wire.CatalogSet || op.Check.Verb == wire.CatalogCAS {
+			if err := validateCatalogChecks(&op.Check.Check); err != nil {
+				return nil, err
+			}
+		}
 		return &wire.TxnOp{Check: op.Check}, nil
 	default:
 		return nil, nil

@@ -8,6 +8,7 @@ import (
 
 	consul "github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/unknownfield"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -56,9 +57,9 @@ func TestUnknownFieldsOfRegistrations(t *testing.T) {
 	s := newTestAgent(t)
 	a := s.api(t)
 	for range 3 {
-		s.register(t, a, `{"Node":"n","Address":"10.0.0.1","Service":{"Service":"s","Prot":80}}`)
+		s.register(t, a, `{"Node":"n","Address":"10.0.0.1","Service":{"Service":"s","Zebra":80}}`)
 	}
-	if n := s.logs.FilterMessage(`ignored a part of a registration: json: unknown field "Prot"; did you mean Port?`).Len(); n != 1 {
+	if n := s.logs.FilterMessageSnippet(`ignored a part of a registration: json: unknown field "Zebra"`).Len(); n != 1 {
 		t.Errorf("%d lines in the log, want 1: %v", n, s.logs.All())
 	}
 }
@@ -83,9 +84,28 @@ func TestFieldsOfOfficialClient(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, f := range unknownFields(body, reflect.TypeOf(tt.into)) {
-			if !f.ofRegistration {
+		for _, f := range unknownfield.Find(body, reflect.TypeOf(tt.into)) {
+			if !f.OfRegistration {
 				t.Errorf("%T: %v", tt.sent, f)
+			}
+		}
+	}
+}
+
+func TestRegistrationsOfOfficialClientAreNoMistakes(t *testing.T) {
+	for sent, into := range map[any]reflect.Type{
+		new(consul.AgentServiceRegistration): reflect.TypeFor[wire.ServiceDefinition](),
+		new(consul.AgentService):             reflect.TypeFor[wire.ServiceDefinition](),
+		new(consul.CatalogRegistration):      reflect.TypeFor[wire.RegisterRequest](),
+	} {
+		fill(reflect.ValueOf(sent).Elem(), 0)
+		body, err := json.Marshal(sent)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, f := range unknownfield.Find(body, into) {
+			if f.Mistaken() {
+				t.Errorf("%T: %v", sent, f)
 			}
 		}
 	}

@@ -65,6 +65,9 @@ func Service(d *wire.ServiceDefinition) (*messages.RegisterService, error) {
 		r.Sidecar.Token = cmp.Or(side.Token, d.Token)
 		s.Connect.SidecarService = nil // it has done its work
 	}
+	if err := uniqueCheckIDs(r); err != nil {
+		return nil, fmt.Errorf("Invalid check: %w", err)
+	}
 	return r, nil
 }
 
@@ -178,12 +181,8 @@ func statuses(checks []*wire.CheckType) error {
 func ofService(s *wire.NodeService, checks []*wire.CheckType) []messages.CheckDefinition {
 	all := make([]messages.CheckDefinition, len(checks))
 	for i, run := range checks {
-		id := "service:" + s.ID
-		if len(checks) > 1 {
-			id = fmt.Sprintf("%s:%d", id, i+1)
-		}
 		all[i] = messages.CheckDefinition{Run: run, Check: &wire.HealthCheck{
-			CheckID:   cmp.Or(run.CheckID, id),
+			CheckID:   cmp.Or(run.CheckID, DefaultCheckID(s.ID, i, len(checks))),
 			Name:      cmp.Or(run.Name, fmt.Sprintf("Service '%s' check", s.Service)),
 			Status:    cmp.Or(run.Status, wire.HealthCritical),
 			Notes:     run.Notes,

@@ -3,8 +3,10 @@ package wire
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"reflect"
 	"runtime"
+	"strings"
 	"time"
 )
 
@@ -61,7 +63,7 @@ type CheckType struct {
 }
 
 // checkTypes has one row for each type of check. Type, Validate and RunsProgram are
-// derived from it. A check that has the fields of several types is of the first one in
+// derived from it. A stored check that has the fields of several types is of the first one in
 // this order, which is Consul's.
 var checkTypes = []struct {
 	name        string
@@ -133,7 +135,25 @@ func (c *CheckType) Validate() error {
 	case c.FailuresBeforeWarning > c.FailuresBeforeCritical:
 		return errWarnsTooLate
 	default:
-		return cmp.Or(c.validateResponseRules(), c.validateTLSFiles())
+		return cmp.Or(c.validateTarget(), c.validateResponseRules(), c.validateTLSFiles())
+	}
+}
+
+// validateTarget rejects a target that the check would never probe.
+func (c *CheckType) validateTarget() error {
+	var types []string
+	for _, t := range checkTypes {
+		if t.isSet(c) && (t.name != "script" || c.DockerContainerID == "") {
+			types = append(types, t.name)
+		}
+	}
+	switch {
+	case len(types) > 1:
+		return fmt.Errorf("the check has several types (%s), but can run only one; define a check for each", strings.Join(types, ", "))
+	case c.DockerContainerID != "" && len(c.ScriptArgs) == 0:
+		return errors.New("DockerContainerID requires Args, the command to run in the container")
+	default:
+		return nil
 	}
 }
 

@@ -3,7 +3,9 @@ package wire
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 )
@@ -71,6 +73,7 @@ func TestCheckDefinitionAsWritten(t *testing.T) {
 // TestCheckTypes pins the type and the error of checks for combinations of fields.
 // inCatalog is the type of a check in the catalog that has the same fields.
 func TestCheckTypes(t *testing.T) {
+	several := errors.New("the check has several types")
 	const s = time.Second
 	args := []string{"a"}
 	for name, tt := range map[string]struct {
@@ -112,12 +115,12 @@ func TestCheckTypes(t *testing.T) {
 		"alias_and_http":           {CheckType{AliasService: "x", HTTP: "x", Interval: s}, "http", "http", errAliasInterval, false},
 		"alias_and_http_timeless":  {CheckType{AliasService: "x", HTTP: "x"}, "alias", "alias", errNoInterval, false},
 		"alias_and_script":         {CheckType{AliasNode: "x", ScriptArgs: args, Interval: s}, "alias", "alias", errAliasInterval, true},
-		"grpc_before_http":         {CheckType{GRPC: "x", HTTP: "x", Interval: s}, "grpc", "grpc", nil, false},
-		"http_before_tcp":          {CheckType{HTTP: "x", TCP: "x", Interval: s}, "http", "http", nil, false},
-		"tcp_before_udp":           {CheckType{TCP: "x", UDP: "x", Interval: s}, "tcp", "tcp", nil, false},
-		"udp_before_docker":        {CheckType{UDP: "x", DockerContainerID: "x", ScriptArgs: args, Interval: s}, "udp", "udp", nil, true},
-		"script_before_h2ping":     {CheckType{ScriptArgs: args, H2PING: "x", Interval: s}, "script", "script", nil, true},
-		"h2ping_before_os_service": {CheckType{H2PING: "x", OSService: "x", Interval: s}, "h2ping", "h2ping", nil, false},
+		"grpc_before_http":         {CheckType{GRPC: "x", HTTP: "x", Interval: s}, "grpc", "grpc", several, false},
+		"http_before_tcp":          {CheckType{HTTP: "x", TCP: "x", Interval: s}, "http", "http", several, false},
+		"tcp_before_udp":           {CheckType{TCP: "x", UDP: "x", Interval: s}, "tcp", "tcp", several, false},
+		"udp_before_docker":        {CheckType{UDP: "x", DockerContainerID: "x", ScriptArgs: args, Interval: s}, "udp", "udp", several, true},
+		"script_before_h2ping":     {CheckType{ScriptArgs: args, H2PING: "x", Interval: s}, "script", "script", several, true},
+		"h2ping_before_os_service": {CheckType{H2PING: "x", OSService: "x", Interval: s}, "h2ping", "h2ping", several, false},
 
 		"output_size":            {CheckType{TTL: s, OutputMaxSize: -1}, "ttl", "ttl", errOutputMaxSize, false},
 		"warns_too_late":         {CheckType{TTL: s, FailuresBeforeWarning: 2, FailuresBeforeCritical: 1}, "ttl", "ttl", errWarnsTooLate, false},
@@ -136,7 +139,7 @@ func TestCheckTypes(t *testing.T) {
 			if got := d.Type(); got != tt.inCatalog {
 				t.Errorf("in the catalog it is of type %q, want %q", got, tt.inCatalog)
 			}
-			if err := c.Validate(); !errors.Is(err, tt.err) {
+			if err := c.Validate(); !errors.Is(err, tt.err) && (tt.err == nil || !strings.HasPrefix(fmt.Sprint(err), tt.err.Error())) {
 				t.Errorf("err = %v, want %v", err, tt.err)
 			}
 			if got := c.RunsProgram(); got != tt.program {

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -48,6 +49,12 @@ type HealthCheck struct {
 	Definition HealthCheckDefinition `bexpr:"-"`
 
 	RaftIndex `bexpr:"-"`
+}
+
+// IsCritical reports whether the check keeps its instance out of discovery. The catalog can hold any status, and an unknown one counts
+// as critical.
+func (c *HealthCheck) IsCritical() bool {
+	return c.Status != HealthPassing && c.Status != "" && !strings.EqualFold(c.Status, HealthWarning) && !strings.EqualFold(c.Status, HealthPassing)
 }
 
 // HealthChecks is a list of checks.
@@ -140,7 +147,7 @@ const (
 // Allows reports whether an instance with these checks is selected.
 func (f HealthFilterType) Allows(checks HealthChecks) bool {
 	return !slices.ContainsFunc(checks, func(c *HealthCheck) bool {
-		return f == HealthFilterNotCritical && c.Status == HealthCritical || f == HealthFilterPassing && c.Status != HealthPassing
+		return f == HealthFilterNotCritical && c.IsCritical() || f == HealthFilterPassing && c.Status != HealthPassing
 	})
 }
 

@@ -95,7 +95,7 @@ func (d *HealthCheckDefinition) UnmarshalJSON(data []byte) error {
 // UnmarshalJSON implements json.Unmarshaler. It accepts durations as text or
 // nanoseconds, and keys in snake case. The command may also be called args, or be a
 // shell command called script, as before Consul 1.1. An HTTP/2 ping uses TLS unless
-// H2PingUseTLS is false.
+// H2PingUseTLS is false. CheckID may also be called ID.
 func (c *CheckType) UnmarshalJSON(data []byte) error {
 	type plain CheckType
 	var pingTLS *bool
@@ -106,7 +106,7 @@ func (c *CheckType) UnmarshalJSON(data []byte) error {
 		DeregisterCriticalServiceAfter *flexDuration
 		H2PingUseTLS                   **bool
 		Args                           *[]string
-		Script                         string
+		Script, ID                     string
 		*plain
 	}{
 		Interval:                       (*flexDuration)(&c.Interval),
@@ -118,6 +118,9 @@ func (c *CheckType) UnmarshalJSON(data []byte) error {
 	}
 	if err := unmarshalSnake(data, &aux); err != nil {
 		return err
+	}
+	if c.CheckID = cmp.Or(c.CheckID, aux.ID); aux.ID != "" && aux.ID != c.CheckID {
+		return fmt.Errorf("a check has both the ID %.64q and the CheckID %.64q; remove one of them", aux.ID, c.CheckID)
 	}
 	switch {
 	case len(c.ScriptArgs) > 0:
@@ -133,17 +136,15 @@ func (c *CheckType) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// UnmarshalJSON implements json.Unmarshaler like that of CheckType, but the key of
-// CheckID is ID.
+// UnmarshalJSON implements json.Unmarshaler like that of CheckType.
 func (d *CheckDefinition) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &d.CheckType); err != nil {
 		return err
 	}
-	var own struct{ ID, ServiceID, Token string }
+	var own struct{ ServiceID, Token string }
 	if err := unmarshalSnake(data, &own); err != nil {
 		return err
 	}
-	d.CheckID = cmp.Or(own.ID, d.CheckID)
 	d.ServiceID, d.Token = own.ServiceID, own.Token
 	return nil
 }
@@ -159,7 +160,7 @@ func (d *ServiceDefinition) UnmarshalJSON(data []byte) error {
 const lockDelayMinThreshold = 1000
 
 // UnmarshalJSON implements json.Unmarshaler. It accepts LockDelay as text, as a
-// number of nanoseconds, or as a small number of seconds.
+// number of nanoseconds, or as a small number of seconds, and keys in snake case.
 func (s *Session) UnmarshalJSON(data []byte) error {
 	type plain Session
 	var delay *flexDuration
@@ -167,7 +168,7 @@ func (s *Session) UnmarshalJSON(data []byte) error {
 		LockDelay **flexDuration
 		*plain
 	}{LockDelay: &delay, plain: (*plain)(s)}
-	if err := json.Unmarshal(data, &aux); err != nil {
+	if err := unmarshalSnake(data, &aux); err != nil {
 		return err
 	}
 	if delay != nil {

@@ -87,9 +87,6 @@ func (a *localActor) change(ctx actor.Context, answer func(messages.Unit, error)
 // applyRegistration applies the records of registrations and deregistrations.
 func (a *localActor) applyRegistration(ctx actor.Context, records []record) {
 	changed, known := a.state.changes(records)
-	for _, l := range a.state.lostChecks(records) {
-		a.log.Warn(l.String(), logfield.Check(l.lost.CheckID), logfield.Service(l.lost.ServiceID), logfield.ServiceName(l.lost.ServiceName))
-	}
 	a.shared.delivery.changed(a.state, records)
 	applied := a.state.apply(records)
 	for _, r := range records {

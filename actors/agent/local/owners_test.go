@@ -15,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -315,13 +316,13 @@ func TestInstanceReclaimsItsCheckID(t *testing.T) {
 					t.Errorf("%s %s: the checks are %+v and %+v", id, where, own, moved)
 				}
 			}
-			verify("in the catalog", c.check(strings.ToLower(id)), c.check(id+movedSuffix))
+			verify("in the catalog", c.check(strings.ToLower(id)), c.check(id+definition.MovedSuffix))
 			if !s.logged("renamed a check") {
 				t.Errorf("%s: no warning", id)
 			}
 			s.stop()
 			checks := newStage(t, onDisk).view.Load().Checks
-			verify("after a restart", checks[strings.ToLower(id)], checks[id+movedSuffix])
+			verify("after a restart", checks[strings.ToLower(id)], checks[id+definition.MovedSuffix])
 		})
 	}
 }

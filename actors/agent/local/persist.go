@@ -61,6 +61,8 @@ type (
 		ChkType *wire.CheckType
 		Token   string
 		Source  string
+
+		Embedded bool `json:",omitempty"` // Consul does not write it
 	}
 	resultFile struct {
 		CheckID string
@@ -102,15 +104,13 @@ func (p *persister) readFiles() (problems []error, err error) {
 		persisted = append(persisted, records...)
 	}
 	substitutes := p.substitutes(slices.Concat(persisted, p.config))
+	substitutes = append(substitutes, displacedByFiles(persisted, p.config)...)
 	if err := p.writeFiles(substitutes); err != nil {
 		problems = append(problems, err)
 	}
 	persisted, parked := p.park(append(persisted, substitutes...))
 	merged := mergeRecords(persisted, p.config)
 	merged.all = append(merged.all, parked...)
-	for _, l := range merged.lostToFiles() {
-		problems = append(problems, errors.New(l.String()))
-	}
 	for _, r := range merged.overridden {
 		if err := platform.Remove(p.path(r.recordKey)); err != nil {
 			problems = append(problems, fmt.Errorf("%s is now defined in a configuration file, but its old file cannot be removed: %w", r.recordKey, err))
@@ -264,7 +264,7 @@ func encode(r record) ([]byte, error) {
 	case r.service != nil:
 		return json.Marshal(serviceFile{r.token, r.service, sourceRemote, r.service.LocallyRegisteredAsSidecar})
 	default:
-		return json.Marshal(checkFile{r.check, r.run, r.token, sourceRemote})
+		return json.Marshal(checkFile{r.check, r.run, r.token, sourceRemote, r.embedded})
 	}
 }
 
@@ -307,7 +307,9 @@ func decode(k kind, text []byte) (record, error) {
 		if !file.Check.MarksMaintenance() { // whose output says when it ends
 			file.Check.Status, file.Check.Output = wire.HealthCritical, ""
 		}
-		return record{recordKey: recordKey{k, file.Check.CheckID}, check: file.Check, run: file.ChkType, token: file.Token}, nil
+		id := file.Check.CheckID
+		defaultID := file.ChkType != nil && file.ChkType.CheckID == "" && id != file.Check.Name && isGeneratedFor(id, file.Check.ServiceID)
+		return record{recordKey: recordKey{k, id}, check: file.Check, run: file.ChkType, token: file.Token, embedded: file.Embedded || defaultID}, nil
 	}
 }
 

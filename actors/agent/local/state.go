@@ -84,6 +84,7 @@ type check struct {
 	run        *wire.CheckType
 	token      string
 	fromConfig bool
+	embedded   bool // it is part of its service's definition
 	// expires is the deadline of the result of a TTL check; zero: there is none.
 	expires time.Time
 	// outputDue is when the catalog must have the newest output. Zero: it has that
@@ -134,7 +135,7 @@ func (s *state) registerService(r *messages.RegisterService) ([]record, error) {
 		return nil, err
 	}
 	if err := draft.authorize(r.Authorizer, all); err != nil || r.Sidecar == nil {
-		return append(moves, all...), err
+		return slices.Concat(moves, all, draft.keepDisplaced(all)), err
 	}
 	checks := r.Sidecar.Checks
 	if len(checks) == 0 {
@@ -145,7 +146,7 @@ func (s *state) registerService(r *messages.RegisterService) ([]record, error) {
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(moves, all, sideMoves, side), draft.authorize(r.Sidecar.Authorizer, side)
+	return slices.Concat(moves, all, sideMoves, side, draft.keepDisplaced(slices.Concat(all, side))), draft.authorize(r.Sidecar.Authorizer, side)
 }
 
 func (s *state) serviceRecords(r *messages.RegisterService) ([]record, error) {
@@ -175,20 +176,22 @@ func (s *state) serviceRecords(r *messages.RegisterService) ([]record, error) {
 		if err != nil {
 			return nil, err
 		}
-		one.token, one.fromConfig = r.Token, r.FromConfig
+		one.token, one.fromConfig, one.embedded = r.Token, r.FromConfig, true
 		named[one.id] = true
 		all = append(all, one)
 	}
-	all = append(all, s.unpark(all, r.ReplaceChecks)...)
-	if !r.ReplaceChecks {
-		return all, nil
-	}
+	all = append(all, s.unpark(all, r)...)
 	for _, c := range s.checksOf(def.ID) {
-		if !named[c.def.CheckID] && !isMaintenance(c.def) {
+		if !named[c.def.CheckID] && replaces(r, c.record()) {
 			all = append(all, record{recordKey: recordKey{kindCheck, c.def.CheckID}})
 		}
 	}
 	return all, nil
+}
+
+// replaces reports whether a registration removes a check of its service that it does not list.
+func replaces(r *messages.RegisterService, c record) bool {
+	return (r.ReplaceChecks || r.ReplaceEmbeddedChecks && c.embedded) && !isMaintenance(c.check)
 }
 
 // isMaintenance reports whether the check marks the maintenance mode of its service. An
@@ -233,7 +236,8 @@ func (s *state) registerCheck(r *messages.RegisterCheck) ([]record, error) {
 		return nil, err
 	}
 	one.token, one.fromConfig = r.Token, r.FromConfig
-	return append(moves, one), draft.authorize(r.Authorizer, []record{one})
+	all := []record{one}
+	return slices.Concat(moves, all, draft.keepDisplaced(all)), draft.authorize(r.Authorizer, all)
 }
 
 // deregisterCheck returns the record that deletes a check.
@@ -336,7 +340,7 @@ func (s *state) applyCheck(r record) {
 		return
 	}
 	delete(s.deregistered, r.recordKey)
-	next := &check{def: r.check, run: r.run, token: r.token, fromConfig: r.fromConfig, redefined: true}
+	next := &check{def: r.check, run: r.run, token: r.token, fromConfig: r.fromConfig, embedded: r.embedded, redefined: true}
 	if before != nil && before.def.ServiceID == r.check.ServiceID {
 		next.expires, next.heldUntil, next.heartbeats = before.expires, before.heldUntil, before.heartbeats
 		next.redefined = before.redefined || !reflect.DeepEqual(before.run, r.run)
@@ -424,24 +428,33 @@ func (s *state) restoreRecord(r record) ([]record, error) {
 	case kindUpdate, kindClaim:
 		return []record{r}, nil
 	case kindCheck:
-		msg := &messages.RegisterCheck{
-			CheckDefinition: messages.CheckDefinition{Check: r.check, Run: r.run}, Token: r.token, FromConfig: r.fromConfig,
-		}
-		usable, err := s.registerCheck(msg)
+		usable, err := s.restoreCheck(r)
 		if !errors.Is(err, messages.ErrScriptsDisabled) && !errors.Is(err, messages.ErrCheckFileDenied) {
 			return usable, err
 		}
 		// Without the check, its service would count as healthy.
 		check := *r.check
 		check.Status, check.Output = wire.HealthCritical, err.Error()
-		msg.Check, msg.Run = &check, nil
-		if usable, otherErr := s.registerCheck(msg); otherErr == nil {
+		r.check, r.run = &check, nil
+		if usable, otherErr := s.restoreCheck(r); otherErr == nil {
 			return usable, err
 		}
 		return nil, err
 	default:
 		return nil, nil
 	}
+}
+
+func (s *state) restoreCheck(r record) ([]record, error) {
+	all, err := s.registerCheck(&messages.RegisterCheck{
+		CheckDefinition: messages.CheckDefinition{Check: r.check, Run: r.run}, Token: r.token, FromConfig: r.fromConfig,
+	})
+	for i := range all {
+		if all[i].id == r.id {
+			all[i].embedded = r.embedded
+		}
+	}
+	return all, err
 }
 
 // restoreResults takes over the results of checks, and what config entries add to proxies, from

@@ -66,12 +66,9 @@ func isNamedAfter(checkID, service string) bool {
 // mayReclaim reports whether a service has a better claim to a check's ID than the check's own service.
 func mayReclaim(service string, c *wire.HealthCheck) bool {
 	keeps := c.ServiceID == "" || isNamedAfter(c.CheckID, c.ServiceName) || isGeneratedFor(c.CheckID, c.ServiceID) ||
-		strings.HasSuffix(c.CheckID, movedSuffix)
+		strings.HasSuffix(c.CheckID, definition.MovedSuffix)
 	return !keeps && isNamedAfter(c.CheckID, service)
 }
-
-// movedSuffix is appended to the ID of a check that has to give way. Deleting the check would make its service look healthy.
-const movedSuffix = ":moved"
 
 // reclaimIDs returns the records that rename other services' checks to free an instance's generated IDs, and a draft of the resulting
 // state. A client that may write such a check replaces it instead, as in Consul.
@@ -109,9 +106,9 @@ func (s *state) movedCheck(c *check) record {
 	def := *c.def
 	def.Notes = strings.TrimSpace(fmt.Sprintf("Renamed, because the ID %q belongs to a different service; choose another. %s", def.CheckID, def.Notes))
 	for s.foldedChecks[identity.Fold(def.CheckID)] != "" {
-		def.CheckID += movedSuffix
+		def.CheckID += definition.MovedSuffix
 	}
-	return record{recordKey: recordKey{kindCheck, def.CheckID}, check: &def, run: c.run, token: c.token, movedFrom: c.def.CheckID}
+	return record{recordKey: recordKey{kindCheck, def.CheckID}, check: &def, run: c.run, token: c.token, embedded: c.embedded, movedFrom: c.def.CheckID}
 }
 
 // explainDenial adds the ID to the denial of a record that would replace a different service's instance or check.

@@ -54,9 +54,9 @@ func (s *state) sortedParked() []record {
 	return slices.SortedFunc(maps.Values(s.parked), compareRecords)
 }
 
-// unpark returns the records that give a service its parked checks back. registration starts with the service's record. With replace,
-// only maintenance mode is kept.
-func (s *state) unpark(registration []record, replace bool) (all []record) {
+// unpark returns the records that give a service its parked checks back. registration starts with the service's record.
+// The checks that request replaces are deleted.
+func (s *state) unpark(registration []record, request *messages.RegisterService) (all []record) {
 	for _, r := range s.sortedParked() {
 		redefined := func(other record) bool { return other.recordKey == r.recordKey }
 		if r.check == nil || r.check.ServiceID != registration[0].id || slices.ContainsFunc(registration, redefined) {
@@ -67,7 +67,7 @@ func (s *state) unpark(registration []record, replace bool) (all []record) {
 		usable, _ := scratch.restoreRecord(r) // a check that may no longer run stays critical, and says why
 		_, taken := conflictingID(s.foldedChecks, r.id)
 		renamed := r.check.ServiceName != "" && r.check.ServiceName != registration[0].service.Service
-		if taken || renamed || len(usable) == 0 || replace && !isMaintenance(r.check) {
+		if taken || renamed || len(usable) == 0 || replaces(request, r) {
 			usable = []record{{recordKey: r.recordKey}}
 		}
 		all = append(all, usable...)

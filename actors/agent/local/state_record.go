@@ -51,6 +51,7 @@ type record struct {
 	run           *wire.CheckType
 	token         string
 	fromConfig    bool
+	embedded      bool // a check that is part of its service's definition
 	parked        parking
 	movedFrom     string // the previous ID of a renamed check; only for the log
 	defaultChecks bool   // a sidecar proxy from a configuration file without checks: it gets the default ones
@@ -76,8 +77,10 @@ func compareRecords(a, b record) int {
 
 // configRecords returns the definitions from configuration files as records.
 func configRecords(services []*messages.RegisterService, checks []*messages.RegisterCheck) (all []record) {
-	add := func(c messages.CheckDefinition, token string) {
-		all = append(all, record{recordKey: recordKey{kindCheck, checkIDOf(c.Check)}, check: c.Check, run: c.Run, token: token, fromConfig: true})
+	add := func(c messages.CheckDefinition, token string, embedded bool) {
+		all = append(all, record{
+			recordKey: recordKey{kindCheck, checkIDOf(c.Check)}, check: c.Check, run: c.Run, token: token, fromConfig: true, embedded: embedded,
+		})
 	}
 	service := func(r *messages.RegisterService, defaultChecks bool) {
 		id := cmp.Or(r.Service.ID, r.Service.Service)
@@ -88,7 +91,7 @@ func configRecords(services []*messages.RegisterService, checks []*messages.Regi
 			check := *c.Check
 			check.ServiceID = id
 			c.Check = &check
-			add(c, r.Token)
+			add(c, r.Token, true)
 		}
 	}
 	for _, r := range services {
@@ -98,7 +101,7 @@ func configRecords(services []*messages.RegisterService, checks []*messages.Regi
 		}
 	}
 	for _, r := range checks {
-		add(r.CheckDefinition, r.Token)
+		add(r.CheckDefinition, r.Token, false)
 	}
 	return all
 }

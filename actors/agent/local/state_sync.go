@@ -255,6 +255,7 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 			s.planFallbacks(w, theirChecks, at)
 		}
 	}
+	displacedFirst(p.others)
 	return p
 }
 

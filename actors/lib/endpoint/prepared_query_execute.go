@@ -92,7 +92,7 @@ func healthyFor(s *wire.ServiceQuery, checks wire.HealthChecks) bool {
 		if slices.Contains(s.IgnoreCheckIDs, c.CheckID) {
 			continue
 		}
-		if c.Status == wire.HealthCritical || s.OnlyPassing && c.Status != wire.HealthPassing {
+		if c.IsCritical() || s.OnlyPassing && c.Status != wire.HealthPassing {
 			return false
 		}
 	}

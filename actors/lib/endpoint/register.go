@@ -51,6 +51,11 @@ func prepareRegister(env *Env, args *wire.RegisterRequest, _ *struct{}) (bool, e
 	if err := mayRegister(env, args); err != nil {
 		return false, err
 	}
+	for _, check := range args.Checks {
+		if err := keepFailingCheck(env, check); err != nil {
+			return false, err
+		}
+	}
 	if err := checkNewNames(env, args); err != nil {
 		return false, err
 	}

@@ -37,7 +37,9 @@ func txnRead(env *Env, args *wire.TxnReadRequest, reply *wire.TxnReadResponse) e
 var TxnApply = Write[wire.TxnRequest, wire.TxnResponse]{"Txn.Apply", AnyDC, wire.TxnRequestType, prepareTxn, resultTxn}
 
 func prepareTxn(env *Env, args *wire.TxnRequest, reply *wire.TxnResponse) (bool, error) {
-	reply.Errors = prepareOps(env, args.Ops)
+	if reply.Errors = prepareOps(env, args.Ops); len(reply.Errors) == 0 {
+		reply.Errors = keepFailingChecks(env, args.Ops)
+	}
 	args.ManyMeta = slices.ContainsFunc(args.Ops, func(op *wire.TxnOp) bool {
 		return op != nil && op.Service != nil && wire.CheckMetaPairs(op.Service.Service.Meta, 0) != nil
 	})

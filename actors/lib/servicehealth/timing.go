@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -12,6 +14,28 @@ import (
 type TimedCheck struct {
 	wire.HealthCheck
 	DetectionTime time.Duration `json:",omitempty"`
+	PassedAgo     time.Duration `json:",omitempty"` // the age of the latest result; 0 unless it passed
+}
+
+// Timing returns a local check's DetectionTime and PassedAgo. lastPasses is the reply to messages.GetLastPasses. An alias of a local
+// service takes the longest times of that service's checks.
+func Timing(view *messages.LocalView, id string, lastPasses map[string]time.Time, now time.Time) (detection, passedAgo time.Duration) {
+	passed, seen := true, map[string]bool{}
+	for due := []string{id}; len(due) > 0; due = due[1:] {
+		switch run := view.Runs[due[0]]; {
+		case run == nil:
+		case run.Type() != "alias":
+			at, ok := lastPasses[due[0]]
+			detection, passedAgo, passed = max(detection, DetectionTime(run)), max(passedAgo, now.Sub(at), 1), passed && ok
+		case run.AliasService != "" && !seen[run.AliasService] && (run.AliasNode == "" || identity.Equal(run.AliasNode, view.Checks[id].Node)):
+			seen[run.AliasService] = true
+			due = append(due, view.ChecksOf[run.AliasService]...)
+		}
+	}
+	if !passed {
+		return detection, 0
+	}
+	return detection, passedAgo
 }
 
 // DetectionTime returns the longest time for which a check can keep passing after its target has failed.

@@ -66,9 +66,9 @@ func (d *decoder) completeDefinition(keys settings, path string) {
 	}
 	s := keys["status"]
 	if status, _ := s.value.(string); status != "" && !wire.ValidStatus(status) { // in Consul, it is neither passing nor critical
-		s.value = wire.HealthWarning
-		if strings.EqualFold(status, wire.HealthCritical) {
-			s.value = wire.HealthCritical
+		s.value = wire.HealthCritical
+		if lower := strings.ToLower(status); wire.ValidStatus(lower) {
+			s.value = lower
 		}
 		d.warn(s.origin.line, "%s: status %q is not passing, warning or critical; the check starts as %s", path, status, s.value)
 		keys["status"] = s

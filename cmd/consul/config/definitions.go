@@ -242,7 +242,14 @@ func (s Service) mistake() string {
 	case s.Port < 0 || s.Port > 65535:
 		return fmt.Sprintf("port cannot be %d. Must be from 0 to 65535", s.Port)
 	}
-	s.Checks = nil // each was checked by itself
+	for _, c := range s.Checks {
+		if c.ServiceID != "" && c.ServiceID != s.ID && c.ServiceID != s.Name {
+			return fmt.Sprintf("its check has the service_id %q; remove that key, or move the check to that service", c.ServiceID)
+		}
+		if c.Token != "" && c.Token != s.Token {
+			return "its check has its own token, but is registered with the service's; set the token on the service"
+		}
+	}
 	d, err := s.Definition()
 	if err == nil {
 		_, err = definition.Service(d)
@@ -304,7 +311,7 @@ func (c Check) ids() []usedID {
 
 func (ServicePort) ids() []usedID { return nil }
 
-// duplicateIDs returns a warning for each definition that replaces an earlier one, because the two have one ID.
+// duplicateIDs returns a warning for each definition that has the ID of an earlier one.
 func duplicateIDs(all []usedID) (warnings []Warning) {
 	first := map[[2]string]usedID{}
 	for _, u := range all {
@@ -314,7 +321,11 @@ func duplicateIDs(all []usedID) (warnings []Warning) {
 		if !taken || u.service != "" && u.service == older.service && u.at != older.at { // a warning names the service already
 			continue
 		}
-		warnings = append(warnings, warn(u.at, "%s %q is defined twice: this definition replaces the one at %s; change one of the IDs", u.what, u.id, older.at))
+		effect := "replaces"
+		if u.what == "check" {
+			effect = "takes the ID from"
+		}
+		warnings = append(warnings, warn(u.at, "%s %q is defined twice: this definition %s the one at %s; change one of the IDs", u.what, u.id, effect, older.at))
 	}
 	return warnings
 }

@@ -179,24 +179,25 @@ func (m *merger) addFiles(flags *FlagValues) error {
 	return nil
 }
 
-// warnAboutIDs adds a warning for each definition that replaces another one.
+// warnAboutIDs adds a warning for each ID that is used twice.
 func (m *merger) warnAboutIDs() {
 	ids := slices.Concat(m.all["services"].ids, m.all["checks"].ids)
 	m.warnings = append(m.warnings, duplicateIDs(ids)...)
 }
 
-// LoadServices returns only the service definitions in files and directories. It returns the same errors as [Load].
-func LoadServices(paths []string) ([]Service, []Warning, error) {
+// LoadServices returns only the services and top-level checks in files and directories. It returns the same errors as [Load].
+func LoadServices(paths []string) ([]Service, []Check, []Warning, error) {
 	m := newMerger(settings{})
 	if err := m.addFiles(&FlagValues{Paths: paths, pipes: map[string][]byte{}}); err != nil {
-		return nil, m.warnings, err
+		return nil, nil, m.warnings, err
 	}
 	if err := m.problems.err(); err != nil {
-		return nil, m.warnings, err
+		return nil, nil, m.warnings, err
 	}
 	m.warnAboutIDs()
 	services, _ := m.all["services"].value.([]Service)
-	return services, m.warnings, nil
+	checks, _ := m.all["checks"].value.([]Check)
+	return services, checks, m.warnings, nil
 }
 
 // CheckDefinitions checks files that have nothing but definitions of services and checks, such as one that is about to be

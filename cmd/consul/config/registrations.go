@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
+	"github.com/actor-consul/consul/actors/lib/unknownfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/definition"
 	"github.com/actor-consul/consul/messages/lib/keyname"
@@ -46,6 +48,7 @@ func (rt *Runtime) Registrations() (services []*messages.RegisterService, checks
 			r.Sidecar.FromConfig = true
 		}
 	}
+	definition.SeparateChecks(services, checks)
 	return services, checks, errors.Join(errs...)
 }
 
@@ -93,10 +96,46 @@ func convertObject[T any](key string, object map[string]any, into **T) error {
 	}
 	text, err := json.Marshal(wrapLists(object))
 	if err == nil {
-		err = cmp.Or(json.Unmarshal(text, into), wire.CheckUntypedTenancy(object))
+		err = cmp.Or(json.Unmarshal(text, into), wire.CheckUntypedTenancy(object), rejectUnknownKeys[T](text))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", key, err)
+	}
+	return nil
+}
+
+// rejectUnknownKeys returns an error for the first key that decoding into T would drop.
+func rejectUnknownKeys[T any](text []byte) error {
+	for _, f := range unknownfield.Find(text, reflect.TypeFor[T]()) {
+		if !f.Harmless() {
+			return f
+		}
+	}
+	return nil
+}
+
+// AttachChecks moves top-level checks into the services that they name, so that each service can be registered with all of its checks in
+// one step. It returns an error for a check that belongs to none of them.
+func AttachChecks(services []Service, checks []Check) error {
+	for _, c := range checks {
+		c.ID, c.Name = cmp.Or(c.ID, c.Name), cmp.Or(c.Name, c.ID)
+		attached := false
+		for i := range services {
+			s := &services[i]
+			if cmp.Or(s.ID, s.Name) != c.ServiceID {
+				continue
+			}
+			for j := range s.Checks { // default IDs depend on the number of checks
+				s.Checks[j].ID = cmp.Or(s.Checks[j].ID, definition.DefaultCheckID(c.ServiceID, j, len(s.Checks)))
+			}
+			s.Checks, attached = append(s.Checks, c), true
+			if mistake := s.mistake(); mistake != "" {
+				return fmt.Errorf("service %q: %s", s.Name, mistake)
+			}
+		}
+		if !attached {
+			return fmt.Errorf("check %q belongs to no service in these files; set its service_id to the ID of one, or move it to the agent's configuration", c.ID)
+		}
 	}
 	return nil
 }

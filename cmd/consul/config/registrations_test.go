@@ -122,12 +122,12 @@ func TestTwoDefinitionsOfOneID(t *testing.T) {
 	a, b := filepath.Join(dir, "a.json"), filepath.Join(dir, "b.hcl")
 	want := []string{
 		b + `:2: service "web" is defined twice: this definition replaces the one at ` + a + `:1; change one of the IDs`,
-		b + `:7: check "up" is defined twice: this definition replaces the one at ` + a + `:1; change one of the IDs`,
+		b + `:7: check "up" is defined twice: this definition takes the ID from the one at ` + a + `:1; change one of the IDs`,
 	}
 	if got := warningsOf(t, "-dev", "-config-dir", dir); !slices.Equal(got, want) {
 		t.Errorf("warnings are\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	_, warnings, err := LoadServices([]string{a, b})
+	_, _, warnings, err := LoadServices([]string{a, b})
 	if err != nil || len(warnings) != 2 || warnings[0].String() != want[0] {
 		t.Errorf("LoadServices: %v, %v", warnings, err)
 	}

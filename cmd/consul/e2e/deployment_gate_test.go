@@ -89,7 +89,7 @@ func TestGateCoversDetectionTime(t *testing.T) {
 	} {
 		probe.Status = api.HealthPassing
 		check(t, a.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{Name: detection, Check: probe}))
-		wantExit(t, a, 0, "1/1", "health", "-wait=1m", detection)
+		awaitHealthy(a, detection)
 		wantExit(t, a, 2, "plus "+detection, "health", "-stable=1ms", "-wait=2ms", detection)
 	}
 	wantExit(t, c.Servers[0], 2, "(?s)reports no timing.*plus 5m12s", "health", "-stable=1ms", "-wait=2ms", "5m12s")
@@ -105,7 +105,8 @@ func TestHealthOfOneVersion(t *testing.T) {
 	wantExit(t, a, 2, "No instances match", "health", "-tag=v1", "-tag=v2", "web")
 	wantExit(t, a, 3, "Nope", "health", "-filter=Nope == 1", "-wait=1h", "web")
 	check(t, a.Client().Agent().UpdateTTL("service:new", "", api.HealthPassing))
-	wantExit(t, a, 0, "1/1", "health", `-filter=Service.Meta.version == "2"`, "-wait=1m", "web")
+	awaitHealthy(a, `-filter=Service.Meta.version == "2"`, "web")
+	wantExit(t, a, 2, "no result since", "health", "-tag=v2", "-wait=1ms", "web")
 	check(t, a.Client().Agent().ServiceRegister(&api.AgentServiceRegistration{ // the selection must not hide a proxy without the tag
 		Kind: api.ServiceKindConnectProxy, Name: "envoy", Port: 1, Check: &api.AgentServiceCheck{TTL: "1h"},
 		Proxy: &api.AgentServiceConnectProxyConfig{DestinationServiceName: "web", DestinationServiceID: "new"},
@@ -113,5 +114,13 @@ func TestHealthOfOneVersion(t *testing.T) {
 	a.Await("count the proxy", func() bool {
 		stdout, _, _ := a.Consul("health", "-tag=v2", `-filter=Service.Meta.version == "2"`, "web")
 		return strings.Contains(stdout, "the proxy is down")
+	})
+}
+
+// awaitHealthy differs from -wait in that it accepts earlier results.
+func awaitHealthy(a *agenttest.Agent, args ...string) {
+	a.Await("report a healthy instance", func() bool {
+		stdout, _, _ := a.Consul(append([]string{"health"}, args...)...)
+		return strings.Contains(stdout, "1/1")
 	})
 }

@@ -81,7 +81,6 @@ var Enumerations = []Enumeration{
 		"service catalog", "Kind Service.Kind **.SidecarService.Kind",
 		[]string{"connect-proxy", "mesh-gateway", "terminating-gateway", "ingress-gateway", "api-gateway"}, false, "the service is not a proxy or gateway",
 	},
-	{"catalog", "Check.Status Checks.Status", []string{"passing", "warning", "critical"}, false, "DNS does not treat the check as failing"},
 	{proxies, "**.Expose.Paths.Protocol", []string{"http", "http2"}, false, "the path is served as http"},
 	{proxies, "Mode **.Proxy.Mode", []string{"direct", "transparent"}, false, "the proxy is not transparent"},
 	{proxies, "**.MeshGateway.Mode", []string{"none", "local", "remote"}, false, "no mesh gateway is used"},

@@ -25,10 +25,10 @@ Deregistered service: web`,
 	})
 }
 
-// servicesIn returns the services that files define. If ok is false, it has printed the
+// servicesIn returns the services and top-level checks that files define. If ok is false, it has printed the
 // error, and Run must return 1.
-func servicesIn(c *cli.HTTPCommand, paths []string, flag string) (services []config.Service, ok bool) {
-	services, warnings, err := config.LoadServices(paths)
+func servicesIn(c *cli.HTTPCommand, paths []string, flag string) (services []config.Service, checks []config.Check, ok bool) {
+	services, checks, warnings, err := config.LoadServices(paths)
 	for _, w := range warnings {
 		c.UI.Warn("WARNING: " + cli.PrintableLines(w.String()))
 	}
@@ -40,7 +40,7 @@ func servicesIn(c *cli.HTTPCommand, paths []string, flag string) (services []con
 		if _, err := os.Stat(paths[0]); errors.Is(err, os.ErrNotExist) && !strings.ContainsAny(paths[0], `/\`) {
 			c.Failed("Arguments are files. If you meant a service, use -%s=%s.", flag, cli.Printable(paths[0]))
 		}
-		return nil, false
+		return nil, nil, false
 	}
-	return services, true
+	return services, checks, true
 }

@@ -55,7 +55,7 @@ func (c *servicesDeregisterCommand) Run(args []string) int {
 	}
 	ids := []string{c.id}
 	if c.id == "" {
-		defined, ok := servicesIn(&c.HTTPCommand, files, "id")
+		defined, _, ok := servicesIn(&c.HTTPCommand, files, "id")
 		if !ok {
 			return 1
 		}

@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -39,8 +41,10 @@ One of -check-http, -check-tcp and -check-ttl adds a health check with the ID
 service:ID. A new check is critical until it first passes. Use a file for
 several checks or other options.
 
-Replacing a service keeps its checks, and a replaced check keeps its status until
-its next result. To start over, deregister the service first.`,
+Replacing a service removes the checks that its definition no longer has, but not
+those that were registered separately. A replaced check keeps its status until its
+next result. A top-level check in a file must name one of the files' services in
+service_id.`,
 		Example: `
 $ consul services register web.hcl
 Registered service: web
@@ -69,10 +73,16 @@ $ consul services register -name=web -port=80 -check-http=http://localhost/healt
 
 // Run implements cli.Command.
 func (c *servicesRegisterCommand) Run(args []string) int {
-	agent, files, ok := c.ParseAndConnect(args, 0, -1)
+	files, ok := c.Parse(args, 0, -1)
 	if !ok {
 		return 1
 	}
+	cfg := c.HTTP.Config()
+	agent, ok := c.Connect(cfg)
+	if !ok {
+		return 1
+	}
+	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: replaceEmbeddedChecks}
 	services, ok := c.services(files)
 	if !ok {
 		return 1
@@ -90,6 +100,13 @@ func (c *servicesRegisterCommand) Run(args []string) int {
 	return 0
 }
 
+// replaceEmbeddedChecks adds a parameter that the client's raw writes cannot send. Consul ignores it.
+func replaceEmbeddedChecks(r *http.Request) {
+	query := r.URL.Query()
+	query.Set("replace-embedded-checks", "true")
+	r.URL.RawQuery = query.Encode()
+}
+
 // services returns the services to register. If ok is false, it has printed the error, and
 // Run must return 1.
 func (c *servicesRegisterCommand) services(files []string) (services []*wire.ServiceDefinition, ok bool) {
@@ -101,7 +118,11 @@ func (c *servicesRegisterCommand) services(files []string) (services []*wire.Ser
 	if service != nil {
 		return []*wire.ServiceDefinition{service}, true
 	}
-	defined, ok := servicesIn(&c.HTTPCommand, files, "name")
+	defined, checks, ok := servicesIn(&c.HTTPCommand, files, "name")
+	if err := config.AttachChecks(defined, checks); err != nil {
+		c.Failed("Error: %s", err)
+		return nil, false
+	}
 	for i := range defined {
 		d, err := defined[i].Definition()
 		if err != nil {
@@ -122,10 +143,9 @@ func (c *servicesRegisterCommand) fromFlags(files []string) (*wire.ServiceDefini
 		return nil, errors.New("takes a file with definitions or -name and -id, not both")
 	case len(files) > 0 && c.given("check-http", "check-tcp", "check-ttl", "check-interval", "check-timeout") > 0:
 		return nil, errors.New("the -check flags cannot be combined with a file; define the check in the file")
+	case len(files) > 0 && (c.address+c.socket+c.kind != "" || c.port != 0 || len(c.tags)+len(c.meta)+len(c.tagged) > 0):
+		return nil, errors.New("flags that describe a service, such as -port and -tag, cannot be combined with a file; set them in the file")
 	case len(files) > 0:
-		if c.address+c.socket+c.kind != "" || c.port != 0 || len(c.tags)+len(c.meta)+len(c.tagged) > 0 {
-			c.UI.Warn("WARNING: flags that describe a service, such as -port and -tag, are ignored when a file is given. Set them in the file.")
-		}
 		return nil, nil
 	}
 	checks, err := c.checks()

@@ -44,8 +44,9 @@ maintenance, 2 if one is down or not registered, and 3 if the health cannot be
 read. If ACLs hide a part of a healthy result, it also exits with 3.
 
 To gate a deployment, run the second example on each machine after its restart,
-with -passing set to the number of all instances. Without -stable, a result from
-before the restart can end the wait.`,
+with -passing set to the number of all instances. -wait counts only check
+results from after the command's start, so it can take one interval or TTL. Add
+-stable to catch a version that fails a little later.`,
 			Example: `
 $ consul health
 
@@ -58,7 +59,7 @@ $ consul health -tag=v2 web`,
 	c.DatacenterFlag()
 	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
 	c.Flags.IntVar(&c.passing, "passing", 0, "exit with 0 if at least `N` instances of SERVICE pass, and with 2 if fewer do")
-	c.Flags.DurationVar(&c.wait, "wait", 0, "retry for up to `DURATION` until the exit code is 0, also after errors")
+	c.Flags.DurationVar(&c.wait, "wait", 0, "retry for up to `DURATION` until the exit code is 0 by new check results, also after errors")
 	c.Flags.DurationVar(&c.stable, "stable", 0, "with -wait, count an instance only after it has passed for `DURATION`, plus the time that its checks need to detect a failure")
 	c.Flags.Var(&c.query.tags, "tag", "select the instances of SERVICE with this `TAG`; can be repeated")
 	c.Flags.StringVar(&c.query.filter, "filter", "", "select the instances of SERVICE that match `EXPRESSION`, such as 'Service.Meta.version == \"2\"'")
@@ -77,7 +78,7 @@ func (c *healthCommand) Run(args []string) int {
 	}
 	c.query.service = cmp.Or(operands...)
 	c.query.changes = c.stable > 0
-	c.query.timing = c.stable > 0
+	c.query.timing = c.wait > 0
 	c.query.local = c.HTTP.Datacenter == "" // node names can repeat in another datacenter
 	report, err := c.await()
 	if err != nil {
@@ -97,7 +98,7 @@ func (c *healthCommand) Run(args []string) int {
 	if exit != exitPassing {
 		c.UI.Error(cli.Printable(reason))
 	}
-	if exit == exitCritical && report.unstable != "" {
+	if exit == exitCritical && report.unstable+report.stale != "" {
 		c.UI.Error(fmt.Sprintf("The -wait of %s has expired.", c.wait))
 	}
 	if report.partial() {
@@ -129,8 +130,10 @@ func (c *healthCommand) validate(operands []string) error {
 func (c *healthCommand) await() (healthReport, error) {
 	deadline, printed := time.Now().Add(c.wait), ""
 	stable := &stability{period: c.stable, required: c.passing}
+	fresh := &freshness{start: time.Now(), required: c.passing}
 	warnTiming := sync.OnceFunc(func() { c.UI.Warn(unknownTiming) })
 	for {
+		asked := time.Now()
 		report, err := readHealth(c.HTTP, c.query, statusTimeout)
 		if err != nil {
 			report = healthReport{} // which restarts every instance's period
@@ -138,8 +141,10 @@ func (c *healthCommand) await() (healthReport, error) {
 		if c.stable > 0 {
 			report.unstable = stable.observe(report, time.Now())
 			c.query.changes = c.query.changes && (err != nil || report.changes != nil)
+		} else if c.wait > 0 {
+			report.stale = fresh.observe(report, asked)
 		}
-		if stable.estimated {
+		if stable.estimated || fresh.estimated {
 			warnTiming()
 		}
 		exit, reason := report.evaluate(c.passing)
@@ -182,6 +187,8 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 		return exitWarning, worst.Name + " is degraded."
 	case h.filtered:
 		return exitUnknown, "The health is unknown, because the result is incomplete."
+	case h.stale != "":
+		return exitCritical, h.stale
 	case h.unstable != "":
 		return exitCritical, worst.Name + " is not stable: " + h.unstable + "."
 	default:

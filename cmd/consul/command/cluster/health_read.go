@@ -26,10 +26,12 @@ type healthReport struct {
 	complete map[string]bool // the listed services that are known to be healthy although the list is filtered
 	selected bool            // -tag or -filter applies
 	unstable string          // why -stable is not satisfied
+	stale    string          // why -wait does not count the results yet
 
 	instances, proxies []*wire.CheckServiceNode             // of a service that was requested by name
-	local              map[string]*servicehealth.TimedCheck // the agent's checks by ID, for -stable and for current outputs
+	local              map[string]*servicehealth.TimedCheck // the agent's checks by ID, for -wait and for current outputs
 	changes            []wire.StatusChange                  // for -stable
+	allChecks          wire.HealthChecks                    // for -wait without a service
 }
 
 // healthQuery selects the instances to read. Its zero value selects all services.
@@ -65,6 +67,7 @@ func readHealth(flags *cli.HTTPFlags, q healthQuery, timeout time.Duration) (hea
 	r := &healthReader{agent: agent, options: (&api.QueryOptions{RequireConsistent: true}).WithContext(ctx), hasToken: cfg.Token != ""}
 	if q.service == "" {
 		r.readAll()
+		r.readAllChecks(q)
 	} else {
 		r.readService(q)
 	}
@@ -160,6 +163,18 @@ func (r *healthReader) readAll() {
 		summaries, r.filtered = servicehealth.Summarize(instances, nil), filtered // a hidden node without instances does not matter
 	}
 	r.services = servicehealth.List(summaries)
+}
+
+// readAllChecks reads the checks behind the summaries, if their timing is needed.
+func (r *healthReader) readAllChecks(q healthQuery) {
+	if !q.timing {
+		return
+	}
+	filtered := r.filtered
+	r.allChecks = readList[wire.HealthChecks](r, "/v1/health/state/any")
+	if r.filtered = filtered; q.local && r.err == nil { // the check of a hidden node without instances does not matter
+		r.readLocal(true)
+	}
 }
 
 // maxHealthLookups limits the services that confirmHealthy reads.

@@ -1,4 +1,4 @@
-package http
+package unknownfield
 
 import (
 	"encoding/json"
@@ -14,7 +14,7 @@ func FuzzJSONCursor(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if shapeOf(text).depth > maxNesting {
+		if len(text) > 1<<12 { // which limits the nesting
 			return
 		}
 		skipped := (&jsonCursor{rest: text}).skip()

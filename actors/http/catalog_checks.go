@@ -1,0 +1,55 @@
+package http
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"reflect"
+
+	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// adoptCheckIDs uses ID as the CheckID of a catalog registration's checks, as an agent does. It reports false if the two conflict.
+func adoptCheckIDs(body []byte, args *wire.RegisterRequest) bool {
+	var named struct {
+		Check  struct{ ID string }
+		Checks []struct{ ID string }
+	}
+	if json.Unmarshal(body, &named) != nil || len(named.Checks) != len(args.Checks) {
+		return false
+	}
+	for i, n := range append(named.Checks, named.Check) {
+		c := args.Check
+		if i < len(args.Checks) {
+			c = args.Checks[i]
+		}
+		if c == nil || n.ID == "" {
+			continue
+		}
+		if c.CheckID = cmp.Or(c.CheckID, n.ID); c.CheckID != n.ID {
+			return false
+		}
+	}
+	return true
+}
+
+// validateCatalogChecks rejects an unknown status, and a check that would replace a different one of the same request. It skips nil.
+func validateCatalogChecks(checks ...*wire.HealthCheck) error {
+	byID := map[string]*wire.HealthCheck{}
+	for _, c := range checks {
+		if c == nil {
+			continue
+		}
+		id := cmp.Or(c.CheckID, c.Name)
+		if c.Status != "" && !wire.ValidStatus(c.Status) {
+			return newError(http.StatusBadRequest, fmt.Sprintf("invalid status for check %.160q: %.64q; use passing, warning or critical", id, c.Status))
+		}
+		if other := byID[identity.Fold(id)]; other != nil && id != "" && !reflect.DeepEqual(c, other) {
+			return newError(http.StatusBadRequest, fmt.Sprintf("two checks have the ID %.160q; change one of the IDs", id))
+		}
+		byID[identity.Fold(id)] = c
+	}
+	return nil
+}

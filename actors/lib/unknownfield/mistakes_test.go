@@ -1,0 +1,45 @@
+package unknownfield
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+func TestMistaken(t *testing.T) {
+	for _, tt := range []struct {
+		into               reflect.Type
+		mistaken, accepted []string
+	}{{
+		reflect.TypeFor[wire.ServiceDefinition](),
+		[]string{
+			`{"Cheks":[{"TTL":"1s"}]}`, `{"HealthCheck":"http://a"}`, `{"Probes":[{"tcp":"a:1"}]}`, `{"HTTP":"http://a"}`, `{"Check":{"Timout":"1s"}}`,
+			`{"Check":{"DeregisterAfter":"1m"}}`, `{"Check":{"TTL":"1s"},"check":{"TTL":"2s"}}`, `{"Connect":{"SidecarService":{"Cheks":[{"TTL":"1s"}]}}}`,
+		},
+		[]string{
+			`{"Service":"web","ContentHash":"1","Datacenter":"dc1"}`, `{"ServiceWeights":{"Passing":1}}`, `{"Future":{"A":[1]}}`, `{"Cheks":null}`,
+			`{"Check":{"Id":"a","ServiceID":"web"}}`, `{"enabletagoverride":true,"tagged_addresses":{}}`,
+			`{"Proxy":{"Upstreams":[{"DestinationNamespace":"default"}]}}`,
+		},
+	}, {
+		reflect.TypeFor[wire.CheckDefinition](),
+		[]string{`{"Service":"web"}`, `{"Check":{"TTL":"1s"}}`},
+		[]string{`{"Output":"ok","ServiceTags":["a"]}`, `{"serviceid":"web","docker_container_id":"a","script":"true"}`},
+	}, {
+		reflect.TypeFor[wire.RegisterRequest](),
+		[]string{`{"Service":{"Check":{"TTL":"1s"}}}`, `{"Check":{"service_id":"web"}}`, `{"Check":{"State":"critical"}}`},
+		[]string{`{"WriteRequest":{"Token":"a"}}`, `{"Check":{"HTTP":"http://a","Definition":{"IntervalDuration":"1s"}}}`},
+	}, {
+		reflect.TypeFor[wire.Session](),
+		[]string{`{"TLL":"10s"}`, `{"Behaviour":"delete"}`, `{"Check":["a"]}`},
+		[]string{`{"Datacenter":"dc1","dc":"dc1","lock_delay":"1s"}`},
+	}} {
+		for _, body := range slices.Concat(tt.mistaken, tt.accepted) {
+			if got := slices.ContainsFunc(Find([]byte(body), tt.into), (*Field).Mistaken); got != slices.Contains(tt.mistaken, body) {
+				t.Errorf("%s in %s: mistaken is %t", body, tt.into, got)
+			}
+		}
+	}
+}
