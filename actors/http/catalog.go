@@ -69,7 +69,7 @@ var (
 			if err := r.decodeRegistration(args); err != nil {
 				return err
 			}
-			if err := validateCatalogChecks(append(wire.HealthChecks{args.Check}, args.Checks...)...); err != nil {
+			if err := prepareCatalogChecks(append(wire.HealthChecks{args.Check}, args.Checks...)...); err != nil {
 				return err
 			}
 			if args.Service != nil {

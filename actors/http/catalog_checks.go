@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"strings"
 
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -35,21 +36,26 @@ func adoptCheckIDs(body []byte, args *wire.RegisterRequest) bool {
 	return true
 }
 
-// validateCatalogChecks rejects an unknown status, and a check that would replace a different one of the same request. It skips nil.
-func validateCatalogChecks(checks ...*wire.HealthCheck) error {
+// prepareCatalogChecks rejects a check that would replace a different one of the same request, and normalizes the others. It skips nil.
+func prepareCatalogChecks(checks ...*wire.HealthCheck) error {
 	byID := map[string]*wire.HealthCheck{}
 	for _, c := range checks {
 		if c == nil {
 			continue
 		}
 		id := cmp.Or(c.CheckID, c.Name)
-		if c.Status != "" && !wire.ValidStatus(c.Status) {
-			return newError(http.StatusBadRequest, fmt.Sprintf("invalid status for check %.160q: %.64q; use passing, warning or critical", id, c.Status))
-		}
+		normalizeStatus(c)
 		if other := byID[identity.Fold(id)]; other != nil && id != "" && !reflect.DeepEqual(c, other) {
 			return newError(http.StatusBadRequest, fmt.Sprintf("two checks have the ID %.160q; change one of the IDs", id))
 		}
 		byID[identity.Fold(id)] = c
 	}
 	return nil
+}
+
+// normalizeStatus gives a status such as "Critical" its full effect, which includes invalidating sessions.
+func normalizeStatus(c *wire.HealthCheck) {
+	if lower := strings.ToLower(c.Status); wire.ValidStatus(lower) {
+		c.Status = lower
+	}
 }

@@ -12,12 +12,11 @@ func TestCatalogChecksTakeEffect(t *testing.T) {
 	}
 	const move = `{"Check":{"Verb":"set","Check":{"Node":"ext","CheckID":"c","ServiceID":"cart"}}}`
 	for _, step := range []struct{ path, body, want string }{
-		{"catalog/register", register("shop", `{"CheckID":"c","Status":"Critical"}`), "400 invalid status"},
 		{"catalog/register", register("shop", `{"CheckID":"c"},{"CheckID":"c","Status":"passing"}`), "400 two checks"},
-		{"catalog/register", register("shop", `{"ID":"c","Name":"n","ServiceID":"shop"}`), "200"},
+		{"catalog/register", register("shop", `{"ID":"c","Name":"n","ServiceID":"shop","Status":"down"}`), "200"},
 		{"catalog/register", register("cart", `{"CheckID":"c","ServiceID":"cart"}`), "failing for a different service"},
 		{"catalog/register", register("cart", `{"CheckID":"d","ServiceID":"cart"}`), "200"},
-		{"txn", `[{"Check":{"Verb":"set","Check":{"Node":"ext","CheckID":"d","Status":"down"}}}]`, "400 invalid status"},
+		{"txn", `[{"Check":{"Verb":"set","Check":{"Node":"ext","CheckID":"d","ServiceID":"cart","Status":"Critical"}}}]`, `"Status":"critical"`},
 		{"txn", `[` + move + `]`, "failing for a different service"},
 		{"txn", `[{"Check":{"Verb":"delete","Check":{"Node":"ext","CheckID":"c"}}},` + move + `]`, "200"},
 		{"session/create", `{"TLL":"10s"}`, "did you mean TTL?"},

@@ -16,7 +16,7 @@ func TestWarningsAboutIgnoredFields(t *testing.T) {
 		{"/v1/config", `{"Kind":"service-defaults","Name":"a","Protocol":"http"}`, ""},
 		{"/v1/config", `{"Kind":"service-defaults","Name":"*","Protocol":"udp"}`, ""}, // it is rejected
 		{"/v1/catalog/register", `{` + node + `,"Service":{"Service":"s","AI":{"Role":"agent"}}}`, "Service.AI has no effect"},
-		{"/v1/catalog/register", `{` + node + `,"Service":{"Service":"s","Prot":80}}`, "ignored a part of a registration"},
+		{"/v1/catalog/register", `{` + node + `,"Service":{"Service":"s","Zebra":80}}`, "ignored a part of a registration"},
 		{"/v1/agent/service/register", `{"Name":"web","Port":80,"Connect":{"SidecarService":{"Proxy":{"Upstreams":[{"DestinationName":"db","LocalBindPort":80}]}}}}`,
 			`the upstream "db" has LocalBindPort 80`},
 		{"/v1/session/create", `{"Node":"n","NodeChecks":[],"Datacenter":"dc1"}`, "ignored a part of a session"},

@@ -128,11 +128,7 @@ func (op *txnOp) wire(maxValue int64, datacenter string) (*wire.TxnOp, error) {
 		}
 		return &wire.TxnOp{Service: op.Service}, nil
 	case op.Check != nil:
-		if op.Check.Verb == wire.CatalogSet || op.Check.Verb == wire.CatalogCAS {
-			if err := validateCatalogChecks(&op.Check.Check); err != nil {
-				return nil, err
-			}
-		}
+		normalizeStatus(&op.Check.Check)
 		return &wire.TxnOp{Check: op.Check}, nil
 	default:
 		return nil, nil

@@ -95,7 +95,7 @@ func TestRegistrations(t *testing.T) {
 		{name: "result_of_a_node_check_stays", requests: []any{registerTTLCheck("", "a"), result("a", "passing", "ok"), registerTTLCheck("", "a")}, want: []string{"-: a=passing"}},
 		{name: "node_check", requests: []any{registerTTLCheck("", "n")}, want: []string{"-: n=critical"}},
 		{name: "check_of_a_service", requests: []any{web("web"), registerTTLCheck("web", "a")}, want: []string{"web: a=critical"}},
-		{name: "check_moves_to_another_service", requests: []any{web("web1", ttlCheck("a", "")), web("web2"), registerTTLCheck("web2", "a")}, want: []string{"web1:", "web2: a=critical"}},
+		{name: "check_moves_to_another_service", requests: []any{web("web1", ttlCheck("a", "")), web("web2"), registerTTLCheck("web2", "a")}, want: []string{"web1: a:web1:moved=critical", "web2: a=critical"}},
 		{name: "service_deregistered_with_its_checks", requests: []any{web("web", ttlCheck("a", "")), registerTTLCheck("web", "b"), registerTTLCheck("", "n"), &messages.DeregisterService{ID: "web"}}, want: []string{"-: n=critical"}},
 		{name: "check_deregistered", requests: []any{web("web", ttlCheck("a", ""), ttlCheck("b", "")), &messages.DeregisterCheck{ID: "a"}}, want: []string{"web: b=critical"}},
 		{name: "service_registered_again", requests: []any{web("web"), &messages.DeregisterService{ID: "web"}, web("web")}, want: []string{"web:"}},

@@ -29,7 +29,7 @@ func TestMistaken(t *testing.T) {
 		[]string{`{"Output":"ok","ServiceTags":["a"]}`, `{"serviceid":"web","docker_container_id":"a","script":"true"}`},
 	}, {
 		reflect.TypeFor[wire.RegisterRequest](),
-		[]string{`{"Service":{"Check":{"TTL":"1s"}}}`, `{"Check":{"service_id":"web"}}`, `{"Check":{"State":"critical"}}`},
+		[]string{`{"Service":{"Check":{"TTL":"1s"}}}`, `{"Check":{"service_id":"web"}}`},
 		[]string{`{"WriteRequest":{"Token":"a"}}`, `{"Check":{"HTTP":"http://a","Definition":{"IntervalDuration":"1s"}}}`},
 	}, {
 		reflect.TypeFor[wire.Session](),

@@ -9,7 +9,7 @@ import (
 
 func TestAmbiguousInput(t *testing.T) {
 	for _, tt := range []struct{ hcl, means, warning string }{
-		{`check { name = "a" ttl = "1m" status = "unknown" }`, `check { name = "a" ttl = "1m" status = "warning" }`, "starts as warning"},
+		{`check { name = "a" ttl = "1m" status = "unknown" }`, `check { name = "a" ttl = "1m" status = "critical" }`, "starts as critical"},
 		{`check { name = "a" interval = "1m" ScriptArgs = ["true"] }`, `check { name = "a" interval = "1m" args = ["true"] }`, `use "args"`},
 		{`check { name = "a" ttl = "1m" status = "Critical" }`, `check { name = "a" ttl = "1m" status = "critical" }`, "starts as critical"},
 		{`datacenter = ["east"]`, `datacenter = "east"`, "takes a single value"},

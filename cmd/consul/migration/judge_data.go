@@ -57,19 +57,29 @@ func judgeQueries(c *cluster, queries []wire.PreparedQuery) {
 	c.add(Fine, "prepared queries", fmt.Sprintf("%d work as before", len(queries)-len(invalid)-len(others)), "")
 }
 
-// askChecks asks only for checks of types that this program does not run.
+// askChecks asks only for checks of types that this program does not run, and for checks with an unknown status.
 func askChecks(ctx context.Context, c *cluster) error {
 	filter, supported := `Type != ""`, append(slices.Clip(wire.CheckTypes()), wire.CheckTypeSession)
 	for _, name := range append([]string{wire.MaintenanceType, wire.MaintenanceOrderType}, supported...) {
 		filter += fmt.Sprintf(" and Type != %q", name)
 	}
+	filter = "(" + filter + `) or (Status != "passing" and Status != "warning" and Status != "critical")`
 	checks, _, err := c.agent.Health().State(api.HealthAny, (&api.QueryOptions{Filter: filter, AllowStale: true}).WithContext(ctx))
 	if err != nil {
 		return err
 	}
 	types := map[string]int{}
+	var odd []string
 	for _, check := range checks {
-		types[check.Type]++
+		if check.Status != "" && !wire.ValidStatus(check.Status) {
+			odd = append(odd, check.CheckID+" on "+check.Node)
+		} else {
+			types[check.Type]++
+		}
+	}
+	if len(odd) > 0 {
+		c.add(Differs, "checks with an unknown status: "+some(odd), "DNS omits their instances, unless the status differs only in case from passing or warning",
+			"make the program that writes them use passing, warning or critical")
 	}
 	for _, name := range sorted(types) {
 		c.addBroken(fmt.Sprintf("%s of the type %s", plural.Count(types[name], "check"), name), "actor-consul agents do not run them. Results reported by other programs are kept",

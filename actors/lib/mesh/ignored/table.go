@@ -81,6 +81,7 @@ var Enumerations = []Enumeration{
 		"service catalog", "Kind Service.Kind **.SidecarService.Kind",
 		[]string{"connect-proxy", "mesh-gateway", "terminating-gateway", "ingress-gateway", "api-gateway"}, false, "the service is not a proxy or gateway",
 	},
+	{"catalog", "Check.Status Checks.Status", []string{"passing", "warning", "critical"}, true, "DNS treats the check as critical"},
 	{proxies, "**.Expose.Paths.Protocol", []string{"http", "http2"}, false, "the path is served as http"},
 	{proxies, "Mode **.Proxy.Mode", []string{"direct", "transparent"}, false, "the proxy is not transparent"},
 	{proxies, "**.MeshGateway.Mode", []string{"none", "local", "remote"}, false, "no mesh gateway is used"},

@@ -45,7 +45,7 @@ func TestHealthOfService(t *testing.T) {
 		{"-wait=-1s", "", "must not be negative", 3},
 	} {
 		exit, stdout, stderr, _ := clitest.Run(t, Commands, "health "+tt.args, map[string]string{
-			"GET /v1/health/service/web": "[" + tt.instances + "]", "GET /v1/health/connect/web": "[]",
+			"GET /v1/health/service/web": "[" + tt.instances + "]", "GET /v1/health/connect/web": "[]", "GET /v1/agent/checks": "{}",
 		})
 		if exit != tt.exit || !strings.Contains(stdout+stderr, tt.want) {
 			t.Errorf("%s exits with %d, want %d and %q:\n%s%s", tt.args, exit, tt.exit, tt.want, stdout, stderr)
@@ -79,7 +79,11 @@ func TestHealthRequestsDoNotGrow(t *testing.T) {
 
 func TestHealthWaitsThroughErrors(t *testing.T) {
 	var requests atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/agent/checks" {
+			fmt.Fprint(w, "{}")
+			return
+		}
 		if requests.Add(1) == 1 {
 			http.Error(w, "No cluster leader", http.StatusInternalServerError)
 			return
