@@ -69,11 +69,18 @@ func (b *watchedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// broken reports whether a client would have failed to read the body. A stream without a declared length may outlast the timeout, if it
-// still sent data in the second half of the wait.
-func (b *watchedBody) broken(length int64, timedOut bool) bool {
-	streaming := timedOut && length < 0 && b.size > 0 && b.lastData.Sub(b.opened) > b.failed.Sub(b.lastData)
-	return b.err != nil && !streaming
+// broken reports whether a client would have failed to read the body.
+func (b *watchedBody) broken(resp *http.Response, timedOut bool) bool {
+	switch {
+	case b.err == nil || resp.ContentLength >= 0:
+		return b.err != nil
+	case !timedOut: // a simple responder ends its body with a reset if it has not read the request
+		return len(resp.TransferEncoding) > 0 || resp.ProtoMajor > 1 || resp.Uncompressed
+	case strings.HasPrefix(resp.Header.Get("Content-Type"), "text/event-stream"): // it may be silent for long
+		return false
+	default: // a stream must still send data in the second half of the wait
+		return b.size == 0 || b.lastData.Sub(b.opened) <= b.failed.Sub(b.lastData)
+	}
 }
 
 // maxDrainedBody limits the bytes that a check reads only to discard them.

@@ -60,7 +60,7 @@ func httpRequest(cfg *Config, run *wire.CheckType) probe {
 		resp.Body = body
 		r := evaluateResponse(run, resp, outputLimit(cfg, run))
 		drain(resp)
-		if r.status != wire.HealthCritical && body.broken(resp.ContentLength, ctx.Err() != nil) {
+		if r.status != wire.HealthCritical && body.broken(resp, ctx.Err() != nil) {
 			r = failing("the body is incomplete after %d bytes (%s): %s", body.size, body.err, r.output)
 		}
 		return result{r.status, "HTTP " + method + " " + target.String() + ": " + r.output}

@@ -64,14 +64,29 @@ func TestIncompleteBodyIsCritical(t *testing.T) {
 	}
 }
 
-func TestStreamMayOutlastTimeout(t *testing.T) {
-	for _, tt := range []struct {
-		length, lastData int64
+func TestBrokenBody(t *testing.T) {
+	var (
+		sized      = &http.Response{ContentLength: 100}
+		chunked    = &http.Response{ContentLength: -1, TransferEncoding: []string{"chunked"}}
+		untilClose = &http.Response{ContentLength: -1}
+		events     = &http.Response{ContentLength: -1, Header: http.Header{"Content-Type": {"text/event-stream"}}}
+	)
+	for name, tt := range map[string]struct {
+		resp             *http.Response
+		lastData         int64
 		timedOut, broken bool
-	}{{-1, 9, true, false}, {-1, 1, true, true}, {-1, 9, false, true}, {100, 9, true, true}} {
+	}{
+		"stream":              {chunked, 9, true, false},
+		"stalled stream":      {chunked, 1, true, true},
+		"aborted stream":      {chunked, 9, false, true},
+		"slow body":           {sized, 9, true, true},
+		"reset ends the body": {untilClose, 1, false, false},
+		"never closed":        {untilClose, 1, true, true},
+		"rare events":         {events, 1, true, false},
+	} {
 		b := watchedBody{size: 2, opened: time.Unix(0, 0), lastData: time.Unix(tt.lastData, 0), failed: time.Unix(10, 0), err: io.ErrUnexpectedEOF}
-		if b.broken(tt.length, tt.timedOut) != tt.broken {
-			t.Errorf("%+v: got the opposite", tt)
+		if b.broken(tt.resp, tt.timedOut) != tt.broken {
+			t.Errorf("%s: broken is %t", name, !tt.broken)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package http
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -14,7 +16,6 @@ func TestCatalogChecksTakeEffect(t *testing.T) {
 	for _, step := range []struct{ path, body, want string }{
 		{"catalog/register", register("shop", `{"CheckID":"c"},{"CheckID":"c","Status":"passing"}`), "400 two checks"},
 		{"catalog/register", register("shop", `{"ID":"c","Name":"n","ServiceID":"shop","Status":"down"}`), "200"},
-		{"catalog/register", register("cart", `{"CheckID":"c","ServiceID":"cart"}`), "failing for a different service"},
 		{"catalog/register", register("cart", `{"CheckID":"d","ServiceID":"cart"}`), "200"},
 		{"txn", `[{"Check":{"Verb":"set","Check":{"Node":"ext","CheckID":"d","ServiceID":"cart","Status":"Critical"}}}]`, `"Status":"critical"`},
 		{"txn", `[` + move + `]`, "failing for a different service"},
@@ -23,6 +24,32 @@ func TestCatalogChecksTakeEffect(t *testing.T) {
 	} {
 		if got := statusAndBody(call(a, "PUT", "/v1/"+step.path, step.body)); !strings.Contains(got, step.want) {
 			t.Errorf("%s: got %s, want %s", step.body, got, step.want)
+		}
+	}
+}
+
+func TestCatalogServicesShareCheckID(t *testing.T) {
+	a := newTestAgent(t).api(t)
+	for _, step := range []struct {
+		service, status string
+		passing         []string
+	}{
+		{"shop", "critical", nil},
+		{"cart", "passing", []string{"cart"}},
+		{"shop", "passing", []string{"shop", "cart"}},
+		{"cart", "critical", []string{"shop"}},
+		{"shop", "critical", nil},
+	} {
+		body := fmt.Sprintf(`{"Node":"ext","Address":"10.0.0.1","Service":{"Service":%q},"Check":{"CheckID":"c","ServiceID":%[1]q,"Status":%q}}`,
+			step.service, step.status)
+		if got := statusAndBody(call(a, "PUT", "/v1/catalog/register", body)); !strings.HasPrefix(got, "200") {
+			t.Fatalf("%s: %s", body, got)
+		}
+		for _, service := range []string{"shop", "cart"} {
+			got := statusAndBody(call(a, "GET", "/v1/health/service/"+service+"?passing", ""))
+			if strings.Contains(got, `"ext"`) != slices.Contains(step.passing, service) {
+				t.Errorf("after %+v, the passing instances of %s are %s", step, service, got)
+			}
 		}
 	}
 }

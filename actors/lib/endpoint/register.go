@@ -51,11 +51,7 @@ func prepareRegister(env *Env, args *wire.RegisterRequest, _ *struct{}) (bool, e
 	if err := mayRegister(env, args); err != nil {
 		return false, err
 	}
-	for _, check := range args.Checks {
-		if err := keepFailingCheck(env, check); err != nil {
-			return false, err
-		}
-	}
+	args.Checks = append(args.Checks, movedChecks(env, args.Checks)...)
 	if err := checkNewNames(env, args); err != nil {
 		return false, err
 	}

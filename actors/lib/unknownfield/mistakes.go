@@ -37,6 +37,8 @@ func (f *Field) Mistaken() bool {
 		return false
 	case f.Tenant != "", f.repeated, f.IsCatalogCheckID():
 		return true
+	case f.in == reflect.TypeFor[wire.CheckType]() && (f.alone || name == "url"): // an empty check would be dropped
+		return true
 	case f.in == reflect.TypeFor[wire.HealthCheck]() && slices.Contains(checkFields, name): // some clients send an agent's check; neither runs
 		return false
 	}

@@ -17,11 +17,12 @@ func TestMistaken(t *testing.T) {
 		[]string{
 			`{"Cheks":[{"TTL":"1s"}]}`, `{"HealthCheck":"http://a"}`, `{"Probes":[{"tcp":"a:1"}]}`, `{"HTTP":"http://a"}`, `{"Check":{"Timout":"1s"}}`,
 			`{"Check":{"DeregisterAfter":"1m"}}`, `{"Check":{"TTL":"1s"},"check":{"TTL":"2s"}}`, `{"Connect":{"SidecarService":{"Cheks":[{"TTL":"1s"}]}}}`,
+			`{"Check":{"Endpoint":"http://a","HTTP":null}}`, `{"Checks":[{"URL":"http://a","Interval":"1s"}]}`,
 		},
 		[]string{
 			`{"Service":"web","ContentHash":"1","Datacenter":"dc1"}`, `{"ServiceWeights":{"Passing":1}}`, `{"Future":{"A":[1]}}`, `{"Cheks":null}`,
 			`{"Check":{"Id":"a","ServiceID":"web"}}`, `{"enabletagoverride":true,"tagged_addresses":{}}`,
-			`{"Proxy":{"Upstreams":[{"DestinationNamespace":"default"}]}}`,
+			`{"Proxy":{"Upstreams":[{"DestinationNamespace":"default"}]}}`, `{"Check":{"TTL":"1s","Future":1}}`, `{"Check":{"Future":null}}`,
 		},
 	}, {
 		reflect.TypeFor[wire.CheckDefinition](),

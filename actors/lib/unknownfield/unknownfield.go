@@ -29,6 +29,7 @@ type Field struct {
 	in       reflect.Type
 	value    []byte
 	repeated bool // the name is known, but the object has it twice
+	alone    bool // the object has no known field with a value
 }
 
 // Error implements error. The text begins like that of package json, which clients match.
@@ -89,6 +90,7 @@ var onlyOnce = [][]byte{[]byte("Check"), []byte("Checks"), []byte("HTTP"), []byt
 func unknownInStruct(in *jsonCursor, t reflect.Type) (found []*Field) {
 	fields := jsonFieldsOf(t)
 	var seen uint // a bit for each of onlyOnce
+	empty := true
 	for in.next() {
 		key := in.name()
 		field, ok := fields.byName[string(key)]
@@ -103,6 +105,7 @@ func unknownInStruct(in *jsonCursor, t reflect.Type) (found []*Field) {
 			}
 			seen |= 1 << i
 		}
+		empty = empty && (!ok || in.peek() == 'n') // null
 		switch {
 		case ok && field != nil:
 			found = append(found, unknownIn(in, field)...)
@@ -119,10 +122,9 @@ func unknownInStruct(in *jsonCursor, t reflect.Type) (found []*Field) {
 			found = append(found, &Field{Name: string(key), known: fields.names, in: t, value: in.skip()})
 		}
 	}
-	if t == reflect.TypeFor[wire.Node]() || t == reflect.TypeFor[wire.NodeService]() || t == reflect.TypeFor[wire.HealthCheck]() {
-		for _, f := range found {
-			f.OfRegistration = true
-		}
+	for _, f := range found {
+		f.alone = f.alone || empty && f.in == t
+		f.OfRegistration = f.OfRegistration || t == reflect.TypeFor[wire.Node]() || t == reflect.TypeFor[wire.NodeService]() || t == reflect.TypeFor[wire.HealthCheck]()
 	}
 	return found
 }

@@ -41,10 +41,10 @@ One of -check-http, -check-tcp and -check-ttl adds a health check with the ID
 service:ID. A new check is critical until it first passes. Use a file for
 several checks or other options.
 
-Replacing a service removes the checks that its definition no longer has, but not
-those that were registered separately. A replaced check keeps its status until its
-next result. A top-level check in a file must name one of the files' services in
-service_id.`,
+A file or a -check flag replaces the checks of the service's previous definition.
+Separately registered checks stay, and a replaced check keeps its status until
+its next result. A top-level check in a file must name one of the files' services
+in service_id.`,
 		Example: `
 $ consul services register web.hcl
 Registered service: web
@@ -82,7 +82,9 @@ func (c *servicesRegisterCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
-	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: replaceEmbeddedChecks}
+	if len(files) > 0 || c.given("check-http", "check-tcp", "check-ttl") > 0 { // other flags say nothing about checks
+		cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: replaceEmbeddedChecks}
+	}
 	services, ok := c.services(files)
 	if !ok {
 		return 1
