@@ -23,9 +23,10 @@ func (p *sidecar) forwardToHost(x *exchange, at *traffic.FilterChain) {
 		x.fail(unenforceable(errTLSChanged))
 		return
 	}
-	if x.setForwarded(); at.Policies != nil && !x.normalize(match.NormalizationOf(x.plan.Mesh)) {
+	if at.Policies != nil && !x.normalize(match.NormalizationOf(x.plan.Mesh)) {
 		return
 	}
+	x.setForwarded()
 	host := at.Hosts.Find(x.r.Host)
 	if host != nil && at.Policies != nil {
 		delete(x.r.Header, traffic.CertHeader) // the policy must see the request that is routed
