@@ -101,10 +101,18 @@ func askKeys(ctx context.Context, c *cluster) error {
 		return err
 	}
 	long := 0
+	var slashed []string
 	for _, key := range keys {
+		if strings.HasPrefix(key, "/") {
+			slashed = append(slashed, key)
+		}
 		if len(key) > longestKey {
 			long++
 		}
+	}
+	if len(slashed) > 0 && c.oldAgent {
+		c.warn("keys that begin with a slash: "+some(slashed), "a URL such as /v1/kv//app means the key app, so its client would miss the stored value or lock",
+			"make their clients omit the slash and copy the keys, or write the slash as %2F")
 	}
 	if long > 0 {
 		c.add(Differs, plural.Count(long, "key")+" longer than 60 KiB", "agents reject requests for them", "set http_config.max_header_bytes")

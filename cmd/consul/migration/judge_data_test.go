@@ -25,3 +25,18 @@ func TestSessionChecksAreSupported(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestKeysWithLeadingSlash(t *testing.T) {
+	for keys, want := range map[string]Outcome{`["/app","web"]`: Differs, `["app/","a//b"]`: Fine} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(keys)) }))
+		t.Cleanup(server.Close)
+		agent, err := api.NewClient(&api.Config{Address: server.URL})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c := &cluster{agent: agent, oldAgent: true}
+		if err := askKeys(t.Context(), c); err != nil || c.findings[0].Outcome != want {
+			t.Errorf("%s: findings %v, error %v", keys, c.findings, err)
+		}
+	}
+}

@@ -111,7 +111,7 @@ func (c *kvExportCommand) Run(args []string) int {
 }
 
 func (c *kvExportCommand) failedForACLs(prefix string, readable int) int {
-	remedy := fmt.Sprintf("Pass a token with the rule %s, using -token, -token-file or %s.", cli.RuleFor("key_prefix", "read", prefix), api.HTTPTokenEnvName)
+	remedy := fmt.Sprintf("Pass a token with the rule %s and no narrower deny rule, using -token, -token-file or %s.", cli.RuleFor("key_prefix", "read", prefix), api.HTTPTokenEnvName)
 	if readable > 0 {
 		remedy += " To export only the readable keys, use -allow-partial."
 	}
