@@ -50,7 +50,7 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 	}
 	r.rerun = time.NewTimer(firstRerun)
 	r.rerun.Stop()
-	token := r.awaitToken(plan, log)
+	token := r.awaitToken(plan, cfg, log)
 	var results *resultFilter
 	for r.ctx.Err() == nil {
 		client, err := cfg.Client(plan.Datacenter, token)
@@ -96,12 +96,18 @@ func (r *run) newResults(log *zap.Logger) (*resultFilter, error) {
 	return &resultFilter{handler: plan.Handler, index: last, delivered: last != 0 && plan.Type == "event"}, nil
 }
 
+// lacksACLs reports whether the cluster is known to need no token.
+func (r *run) lacksACLs(cfg *Config) bool {
+	client, err := cfg.Client("", "")
+	return err == nil && watchplan.LacksACLs(r.ctx, client)
+}
+
 // awaitToken waits until the watch has its token, or the run is stopped. Without the token, ACLs would silently filter the results.
-func (r *run) awaitToken(plan *watchplan.Plan, log *zap.Logger) string {
+func (r *run) awaitToken(plan *watchplan.Plan, cfg *Config, log *zap.Logger) string {
 	for attempt := 0; ; attempt++ {
 		token, err := tokenOf(plan)
 		switch {
-		case err == nil, os.Getenv(api.HTTPTokenEnvName) != "":
+		case err == nil, os.Getenv(api.HTTPTokenEnvName) != "", r.lacksACLs(cfg):
 			return token
 		case attempt == 0:
 			r.named(log).Info("a watch is waiting for its token file", zap.Error(err))

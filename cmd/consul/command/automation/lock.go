@@ -7,9 +7,11 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/signal"
 	"path"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -109,6 +111,9 @@ func (c *lockCommand) Run(args []string) int {
 func (c *lockCommand) runLocked(l *contender, command []string) int {
 	ctx, stop := cli.SignalContext()
 	defer stop()
+	pipes := make(chan os.Signal, 1)
+	signal.Notify(pipes, syscall.SIGPIPE) // a closed output must not prevent the release
+	defer signal.Stop(pipes)
 	var err error
 	if l.session, err = l.newSession(ctx); err != nil {
 		return c.Failed("Lock setup failed: failed to create session: %s", c.HTTP.Explain(err))
@@ -147,6 +152,8 @@ func (c *lockCommand) acquire(ctx context.Context, l *contender) (child.Instant,
 	case errors.Is(err, errNotAcquired), ctx.Err() != nil:
 		c.Failed("Shutdown triggered or timeout during lock acquisition")
 		nameHolders()
+	case errors.Is(err, api.ErrLockConflict), errors.Is(err, api.ErrSemaphoreConflict):
+		c.Failed("Lock acquisition failed: %s. Use the same -n as the other contenders, or another prefix.", err)
 	case err != nil:
 		c.Failed("Lock acquisition failed: %s", c.HTTP.Explain(err))
 	default:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -100,11 +101,59 @@ func (c *contender) newSession(ctx context.Context) (lockSession, error) {
 }
 
 // acquire waits for the lock, and returns the command's first deadline. It makes one attempt even if giveUp is canceled, and calls
-// blocked whenever the lock is held elsewhere.
+// blocked whenever the lock is held elsewhere. Like a holder, it survives an outage that is shorter than the tolerance.
 func (c *contender) acquire(ctx, giveUp context.Context, blocked func()) (child.Instant, error) {
+	var outage time.Time // when the current series of failures began
+	for {
+		began := time.Now()
+		deadline, err := c.await(ctx, giveUp, blocked)
+		if !isOutage(err) {
+			return deadline, err
+		}
+		if outage.IsZero() || time.Since(began) > c.tolerance {
+			outage = time.Now()
+		}
+		if time.Since(outage) > c.tolerance || !wallclock.Pause(giveUp, retryInterval) {
+			return 0, err
+		}
+		c.replaceLostSession(ctx)
+	}
+}
+
+// isOutage reports whether an error comes from the connection or the cluster, and not from the request.
+func isOutage(err error) bool {
+	status, responded := errors.AsType[api.StatusError](err)
+	_, disconnected := errors.AsType[*url.Error](err)
+	return disconnected || responded && status.Code >= http.StatusInternalServerError
+}
+
+// replaceLostSession creates a new session if the servers have invalidated the current one, as they do when its agent leaves. After an
+// error, the next attempt fails and calls it again.
+func (c *contender) replaceLostSession(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if session, _, err := c.agent.Session().Renew(c.session.id, writing(ctx)); err != nil || session != nil {
+		return
+	}
+	if next, err := c.newSession(ctx); err == nil {
+		c.session.stop()
+		c.session = next
+	}
+}
+
+// await is acquire until the first error.
+func (c *contender) await(ctx, giveUp context.Context, blocked func()) (child.Instant, error) {
 	q := (&api.QueryOptions{RequireConsistent: true}).WithContext(ctx)
 	for {
+		sent := child.Now()
 		s, err := c.keys.read(q)
+		if err == nil && slices.Contains(s.active, c.session.id) { // the response to an earlier attempt was lost
+			if q.WaitIndex == 0 {
+				return sent.Add(c.tolerance), nil
+			}
+			q.WaitIndex = 0 // a blocking query may have been sent long ago
+			continue
+		}
 		if err = cmp.Or(err, s.conflict); err == nil {
 			err = c.awaitFormerHolders(giveUp, s)
 		}
@@ -117,7 +166,7 @@ func (c *contender) acquire(ctx, giveUp context.Context, blocked func()) (child.
 			blocked()
 			continue
 		}
-		sent := child.Now()
+		sent = child.Now()
 		if ok, err := c.keys.acquire(ctx, s, lockclaim.Claim{Session: c.session.id}); ok || err != nil {
 			return sent.Add(c.tolerance), err
 		}

@@ -25,8 +25,12 @@ import (
 // watchTypes are the values of -type.
 var watchTypes = []string{"key", "keyprefix", "services", "nodes", "service", "checks", "event"}
 
-// finishGrace is how long a running handler may continue after a signal has stopped the watch.
-const finishGrace = 3 * time.Second
+const (
+	// finishGrace is how long a running handler may continue after a signal has stopped the watch.
+	finishGrace = 3 * time.Second
+	// exitInterrupted is the status of a process that SIGINT has killed, and signalDelay how much later the watch may notice that signal.
+	exitInterrupted, signalDelay = 130, time.Second
+)
 
 // watchCommand runs a program each time the result of a query changes.
 type watchCommand struct {
@@ -59,9 +63,10 @@ With -changes, COMMAND receives all keys once, in pages, and then only the keys
 that were changed or deleted. If the field Reset is true, a complete listing
 begins, and replaces all earlier data.
 
-COMMAND runs in a shell unless -shell=false is set. When the watch stops, a
-running COMMAND gets 3 seconds to finish. It then receives SIGTERM, together
-with all processes that it has started, followed by SIGKILL after 5 seconds.`,
+COMMAND runs in a shell unless -shell=false is set, and also receives Ctrl-C.
+When the watch stops, a running COMMAND gets 3 seconds to finish. It then
+receives SIGTERM, together with all processes that it has started, followed by
+SIGKILL after 5 seconds.`,
 			Example: `
 $ consul watch -type=checks -service=web -oncritical 'systemctl restart web'
 
@@ -121,8 +126,8 @@ func (c *watchCommand) Run(args []string) int {
 	if c.changes && c.kind.Word != "keyprefix" {
 		return c.UsageError(fmt.Errorf("-changes needs -type=keyprefix"))
 	}
-	if len(handler) > 0 && c.lacksToken() {
-		if agent, ok = c.awaitToken(ctx); !ok {
+	if len(handler) > 0 && c.lacksToken() && !watchplan.LacksACLs(ctx, agent) {
+		if agent, ok = c.awaitToken(ctx, agent); !ok {
 			return 1
 		}
 	}
@@ -158,9 +163,9 @@ func (c *watchCommand) lacksToken() bool {
 }
 
 // awaitToken waits until the token file has been written, and returns a client that uses the token.
-func (c *watchCommand) awaitToken(ctx context.Context) (*api.Client, bool) {
+func (c *watchCommand) awaitToken(ctx context.Context, anonymous *api.Client) (*api.Client, bool) {
 	c.UI.Warn("Waiting for a token in the empty file " + c.HTTP.Config().TokenFile)
-	for c.lacksToken() {
+	for c.lacksToken() && !watchplan.LacksACLs(ctx, anonymous) {
 		if !wallclock.Pause(ctx, time.Second) {
 			return nil, false
 		}
@@ -228,6 +233,9 @@ func (c *watchCommand) handle(ctx context.Context, handler []string, index uint6
 	exit, err := child.Run(overdue, cmd)
 	if exit.Stopped {
 		return fmt.Errorf("terminated, because it did not finish within %s after the watch was stopped", finishGrace)
+	}
+	if exit.Code == exitInterrupted && !wallclock.Pause(ctx, signalDelay) { // Ctrl-C has reached both processes
+		return nil
 	}
 	return cmp.Or(err, exit.Err())
 }

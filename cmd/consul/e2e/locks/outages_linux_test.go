@@ -74,3 +74,29 @@ func awaitLocked(t *testing.T, k *contender, via *agenttest.Agent) {
 		return nil
 	})
 }
+
+// TestWaitingContenderSurvives restarts a contender's agent, which leaves and so invalidates the contender's session.
+func TestWaitingContenderSurvives(t *testing.T) {
+	tier.Long(t)
+	t.Parallel()
+	c := startCluster(t, 1)
+	client := c.Clients[0]
+	awaitNode(t, client)
+	holder := c.contend(0, "plain", "-monitor-retry=53")
+	client.Await("start the job", holder.started)
+	waiter := c.contend(3, "plain", "-monitor-retry=53")
+	agenttest.Retry(t, "wait for the lock", func() error {
+		if id, err := sessionOf(waiter, client); id == "" {
+			return errors.Join(errors.New("the contender has no session"), err)
+		}
+		return nil
+	})
+	client.Terminate()
+	client.Wait()
+	client.Restart()
+	fmt.Fprintln(holder.finish)
+	client.Await("start the second job", func() bool { return waiter.started() || !waiter.running() })
+	if !waiter.started() {
+		t.Errorf("the contender exited with %d", waiter.status)
+	}
+}
