@@ -47,6 +47,8 @@ func TestMemoryOfBodies(t *testing.T) {
 		{"PUT", "/v1/agent/service/register", `{"Name":"web","Proxy":{"Upstreams":[`, `null,`, `null]}}`},
 		{"PUT", "/v1/agent/service/register", `{"Name":"web","Tags":[`, `"",`, `""]}`},
 		{"PUT", "/v1/agent/service/register", `{`, `"x":1,`, `"Name":"web"}`},
+		{"PUT", "/v1/agent/service/register", `{"Name":"web","Tags":[`, `1,`, `""]}`},
+		{"PUT", "/v1/agent/check/register", `{"Name":"c","Header":{"` + strings.Repeat("x", maxNameLength) + `":[`, `1,`, `""]}}`},
 		{"PUT", "/v1/catalog/register", `{"Node":"n","Address":"a","Checks":[`, `{"Definition":{}},`, `{}]}`},
 		{"PUT", "/v1/txn", `[`, `{"Service":{"Service":{}}},`, `{}]`},
 		{"PUT", "/v1/config", `{"Kind":"service-intentions","Name":"web","Sources":[`, `{},`, `{}]}`},

@@ -41,6 +41,8 @@ func (f *Field) Mistaken() bool {
 		return true
 	case f.in == reflect.TypeFor[wire.HealthCheck]() && slices.Contains(checkFields, name): // some clients send an agent's check; neither runs
 		return false
+	case f.excess:
+		return true
 	}
 	return nearest.Word(name, f.known) != "" || slices.ContainsFunc(f.known, func(known string) bool { return shortens(name, known) }) ||
 		strings.Contains(name, "check") || slices.Contains(checkFields, name) || holdsCheck(&jsonCursor{rest: f.value})

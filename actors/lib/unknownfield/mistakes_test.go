@@ -3,6 +3,7 @@ package unknownfield
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -41,6 +42,19 @@ func TestMistaken(t *testing.T) {
 			if got := slices.ContainsFunc(Find([]byte(body), tt.into), (*Field).Mistaken); got != slices.Contains(tt.mistaken, body) {
 				t.Errorf("%s in %s: mistaken is %t", body, tt.into, got)
 			}
+		}
+	}
+}
+
+func TestManyUnknownFields(t *testing.T) {
+	for _, tt := range []struct {
+		member   string
+		count    int
+		mistaken bool
+	}{{`"Future":1,`, maxCompared, false}, {`"Future":1,`, maxCompared + 1, true}, {`"Future":null,`, 2 * maxCompared, false}} {
+		body := "{" + strings.Repeat(tt.member, tt.count) + `"Name":"web"}`
+		if got := slices.ContainsFunc(Find([]byte(body), reflect.TypeFor[wire.ServiceDefinition]()), (*Field).Mistaken); got != tt.mistaken {
+			t.Errorf("%d times %s mistaken is %t", tt.count, tt.member, got)
 		}
 	}
 }

@@ -30,6 +30,7 @@ type Field struct {
 	value    []byte
 	repeated bool // the name is known, but the object has it twice
 	alone    bool // the object has no known field with a value
+	excess   bool // it comes after maxCompared others
 }
 
 // Error implements error. The text begins like that of package json, which clients match.
@@ -58,8 +59,15 @@ var otherNames = map[reflect.Type][]string{
 // Find returns the fields of a body that decoding into a value of type t ignores. The body
 // begins with valid JSON.
 func Find(body []byte, t reflect.Type) []*Field {
-	return unknownIn(&jsonCursor{rest: body}, t)
+	found := unknownIn(&jsonCursor{rest: body}, t)
+	for _, f := range found[min(len(found), maxCompared):] {
+		f.excess = true
+	}
+	return found
 }
+
+// maxCompared is the number of a body's unknown fields that are compared with the known names, which is slow. Later ones count as mistakes.
+const maxCompared = 4096
 
 // unknownIn returns the unknown fields of the value at the cursor, and moves behind it.
 func unknownIn(in *jsonCursor, t reflect.Type) (found []*Field) {
