@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [disable_pgv, bench, browser, cdproto_jsoncompat]
+  build-tags: [disable_pgv, bench, browser]
 
 linters:
   default: none

@@ -6,15 +6,8 @@ BIN   := bin/consul
 ARGS  ?=
 DATA  ?= bin/data
 
-# Go 1.27 reimplements encoding/json with other error texts. The API returns those texts, so it keeps the old implementation.
-GO_VERSION := $(shell go env GOVERSION)
-ifneq ($(filter go1.27%,$(GO_VERSION)),)
-export GOEXPERIMENT := nojsonv2
-endif
-WITH_GO_127 := GOTOOLCHAIN=go1.27.5 GOEXPERIMENT=nojsonv2
-
 # Releases are built and scanned with the toolchain in go.mod, even if Go is set not to switch toolchains.
-WITH_RELEASE_GO = GOEXPERIMENT= GOTOOLCHAIN=$(shell sed -n 's/^toolchain //p' go.mod)
+WITH_RELEASE_GO = GOTOOLCHAIN=$(shell sed -n 's/^toolchain //p' go.mod)
 
 # All targets compile with the same flags, so that each package is compiled once. disable_pgv omits 5 MB of Envoy's code that nothing
 # calls. The binary is stripped, so debug information would be discarded. The compiler and the linker need a third less CPU time with
@@ -24,8 +17,7 @@ TOOL := '-toolexec=env GOGC=800 GOMEMLIMIT=1GiB GOMAXPROCS=1'
 export CGO_ENABLED := 0
 export GOFLAGS := -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(TOOL) $(shell go env GOFLAGS)
 
-# Without cdproto_jsoncompat, the browser tests' library needs the new implementation on Go 1.27.
-BROWSER_TAGS := $(TAGS),browser,cdproto_jsoncompat
+BROWSER_TAGS := $(TAGS),browser
 
 GROUPS := Daily work: build run changed test check; \
 	Single checks: fmt lint vet apidiff race-core race e2e; \
@@ -126,19 +118,12 @@ check: fmt lint vet apidiff race e2e ## Everything a change must pass
 vet: ## go vet, including the tests behind build tags
 	go vet -tags bench,$(BROWSER_TAGS) ./...
 
-# Fails if vet cannot load a package with Go 1.27. It compiles nothing.
-imports:
-	$(WITH_GO_127) go list -deps -test -tags bench,$(BROWSER_TAGS) ./... >/dev/null
-
 # Tests with whole agents mostly wait, so more of them run in parallel than there are cores.
 OVERLAP ?= -parallel 4
 
 # The race detector needs a C compiler. RACE= runs the same tests without it.
 RACE ?= -race
-
-# With Go 1.26, the race detector crashes when two synctest timers fire at once (golang/go#78156). Go downloads the newer toolchain.
-AT_LEAST_GO_127 = $(if $(filter go1.26%,$(GO_VERSION)),$(WITH_GO_127))
-GORACETEST = $(if $(RACE),CGO_ENABLED=1 $(AT_LEAST_GO_127)) $(GOTEST) $(RACE)
+GORACETEST = $(if $(RACE),CGO_ENABLED=1) $(GOTEST) $(RACE)
 
 # OMIT=%/NAME skips a package.
 e2e: ## The tests with agents in separate processes, with the race detector
@@ -153,25 +138,17 @@ race-core: ## The quick tests of the most concurrent packages, with the race det
 fmt: ## Fail if a file is not gofmt'd
 	@files=$$(gofmt -l .) && test -z "$$files" || { echo "$$files" >&2; exit 1; }
 
-# conda-forge has the linter ready to run. Without micromamba it is built from source, which takes minutes. Each work tree has a
-# cache of its own: the linter reads files again where it has found them first.
-GOLANGCI := 2.12.2
-LINTER   := bin/golangci-lint-$(GOLANGCI)
-
+# The first run builds the linter, which takes minutes. Each work tree has a cache of its own: the linter reads files again where it
+# has found them first.
 lint: export GOLANGCI_LINT_CACHE := $(CURDIR)/bin/lint-cache
 lint: ## golangci-lint, as .golangci.yml has it
-	@if command -v micromamba >/dev/null; then \
-		test -x $(LINTER)/bin/golangci-lint || micromamba create -y -q -p $(LINTER) -c conda-forge golangci-lint=$(GOLANGCI) || exit 1; \
-		$(LINTER)/bin/golangci-lint run; \
-	else \
-		go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(GOLANGCI) run; \
-	fi
+	go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0 run
 
 # VULNDB=file:///DIRECTORY selects a local copy of the database.
 export VULNDB ?= https://vuln.go.dev
 
 vulnerabilities: ## Fail if a release would call code with a known vulnerability
-	$(WITH_RELEASE_GO) go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db $(VULNDB) -tags $(TAGS) ./cmd/consul
+	$(WITH_RELEASE_GO) go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 -db $(VULNDB) -tags $(TAGS) ./cmd/consul
 
 # Each other operating system, and one 32-bit processor. The binaries are discarded, so they are not optimized.
 PLATFORMS := windows/amd64 darwin/arm64 freebsd/amd64 linux/arm

@@ -37,7 +37,7 @@ func TestAPIBreaksAreFound(t *testing.T) {
 	load := func(from, to string) *goAPI {
 		dir := t.TempDir()
 		for name, text := range map[string]string{
-			"go.mod":            "module example.com/m\ngo 1.26",
+			"go.mod":            "module example.com/m\ngo 1.27",
 			"supervisor/a.go":   `package supervisor; import "example.com/m/actors"; type Config struct { A *actors.Agent; B actors.Box[int8]; p actors.Private }`,
 			"messages/sub/a.go": `package sub; const Limit = 10; func PEM() {}`,
 			"actors/a.go": `package actors; type Agent struct{ IPs []int; base }; func (*Agent) Sync() []Reply; type Reply struct{ Cert int }

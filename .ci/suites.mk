@@ -107,7 +107,7 @@ RESOLVERS := unbound bind9 dnsmasq-base haproxy
 OIDC_PROVIDER := bin/oidc-provider
 
 $(OIDC_PROVIDER)/node_modules: $(wildcard cmd/consul/e2e/browser/testdata/provider/package*.json)
-	command -v npm >/dev/null || { apt-get update -q && apt-get install -y -q --no-install-recommends nodejs npm; }
+	@command -v npm >/dev/null || { echo "install Node.js 26, which runs the OpenID provider" >&2; exit 1; }
 	mkdir -p $(@D) && cp $^ $(@D)
 	cd $(@D) && npm ci --ignore-scripts --no-audit --no-fund
 
@@ -200,10 +200,9 @@ monitoring: ## Prometheus: the alerts, and a cluster in which servers are killed
 TIME ?= 1m
 FUZZ ?= Fuzz
 
-# Go 1.26 sometimes reports the end of TIME as a failure (golang/go#75804).
 fuzz: ## Every decoder with hostile input, for TIME (1m) each, on one core
 	@failed=; for at in $$(grep -rno --include='*_test.go' '^func $(FUZZ)[A-Za-z0-9]*' ./actors ./cmd ./messages ./supervisor | sed -E 's/\/[^/]*:[0-9]*:func /:/'); do \
-		echo "$$at"; $(AT_LEAST_GO_127) $(GOTEST) -run '^$$' -fuzz "^$${at#*:}$$" -fuzztime $(TIME) -fuzzminimizetime 100x -parallel 1 "$${at%:*}" || failed="$$failed $$at"; \
+		echo "$$at"; $(GOTEST) -run '^$$' -fuzz "^$${at#*:}$$" -fuzztime $(TIME) -fuzzminimizetime 100x -parallel 1 "$${at%:*}" || failed="$$failed $$at"; \
 	done; test -z "$$failed" || { echo "found something:$$failed"; exit 1; }
 
 # Lower counts or PACKAGES=./actors/gossip give a shorter form. A count of 0 omits that kind of test.

@@ -15,7 +15,7 @@ jobs:
     # .ci/run installs Debian's packages. --init reaps the processes that tests kill. The tests create network namespaces, TUN
     # devices and mounts, which an unprivileged container may not do.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --privileged
       env:
         GOCACHE: /root/.cache/go-build

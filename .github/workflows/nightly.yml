@@ -28,7 +28,7 @@ jobs:
         suite: ${{ fromJSON(needs.list.outputs.suites) }}
     runs-on: ubuntu-24.04
     container: # as in ci.yml
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --privileged
       env:
         GOCACHE: /root/.cache/go-build
@@ -53,6 +53,11 @@ jobs:
           curl -fsSL -o /tmp/consul.zip https://releases.hashicorp.com/consul/1.16.4/consul_1.16.4_linux_amd64.zip
           python3 -m zipfile -e /tmp/consul.zip bin/hashicorp
           chmod +x bin/hashicorp/consul
+      - name: Install Node.js
+        if: matrix.suite == 'browser'
+        uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - name: Install micromamba
         if: matrix.suite == 'integrations'
         uses: mamba-org/setup-micromamba@v3

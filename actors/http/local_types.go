@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	consul "github.com/hashicorp/consul/api"
-	"github.com/mitchellh/hashstructure"
+	"github.com/mitchellh/hashstructure/v2"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -64,7 +64,7 @@ func agentServiceOf(s *wire.NodeService, datacenter string) (*consul.AgentServic
 // contentHash returns the same hash of a service as Consul. Clients compare it with the hash of an
 // earlier answer, so it must not change as long as the service does not.
 func contentHash(a *consul.AgentService) (string, error) {
-	hash, err := hashstructure.Hash(a, nil)
+	hash, err := hashstructure.Hash(a, hashstructure.FormatV1, nil)
 	if err != nil {
 		return "", fmt.Errorf("hash service '%s': %w", a.ID, err)
 	}

@@ -31,7 +31,7 @@ func TestTxn(t *testing.T) {
 			want: `{"Results":null,"Errors":[{"OpIndex":0,"What":"unknown KV operation: odd"}],` + strings.Replace(meta, "true", "false", 1)},
 		{name: "too_many", body: many, status: 413, want: "Transaction contains too many operations (129 > 128); to allow more, see limits.txn_max_ops"},
 		{name: "no_json", body: `[{`, status: 400, want: "Failed to parse body: unexpected EOF"},
-		{name: "value_not_base64", body: `[{"KV":{"Verb":"set","Key":"t","Value":"?"}}]`, status: 400, want: "Failed to parse body: illegal base64 data at input byte 0"},
+		{name: "value_not_base64", body: `[{"KV":{"Verb":"set","Key":"t","Value":"?"}}]`, status: 400, want: "Failed to parse body: json: cannot unmarshal string into Go struct field .0.KV.Value of type []uint8: illegal base64 data at input byte 0"},
 		{name: "no_operation", body: `[null]`, status: 400, want: "transaction operation 0 must have one of KV, Node, Service or Check"},
 		{name: "invalid_operation", body: `[{"Session":{}}]`, status: 400, want: "transaction operation 0 must have one of KV, Node, Service or Check"},
 		{name: "invalid_options", target: "?stale&consistent", body: `[]`, status: 400, want: "Cannot specify ?stale with ?consistent, conflicting semantics."},

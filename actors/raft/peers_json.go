@@ -2,6 +2,7 @@ package raft
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 
@@ -15,6 +16,9 @@ func parsePeers(data []byte, identify func(address string) (id string, ok bool))
 	var conf raft.Configuration
 	var entries []json.RawMessage
 	if err := json.Unmarshal(data, &entries); err != nil {
+		if found, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+			err = errors.New("found a JSON " + found.Value)
+		}
 		return conf, fmt.Errorf("the file is not a JSON list: %w", err)
 	}
 	if len(entries) == 0 {

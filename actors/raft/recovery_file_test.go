@@ -107,7 +107,7 @@ func TestParsePeers(t *testing.T) {
 		{"addresses", `["10.0.0.1:8300", "10.0.0.2:8300"]`, "id-10.0.0.1:8300 10.0.0.1:8300 Voter, id-10.0.0.2:8300 10.0.0.2:8300 Voter"},
 		{"unknown_address", `["10.0.0.1:8300", "10.0.0.9:8300"]`, `entry 2: the log has no server at "10.0.0.9:8300", so its ID must be specified`},
 		{"empty_file", ``, "the file is not a JSON list: unexpected end of JSON input"},
-		{"an_object", `{"id": "a"}`, "the file is not a JSON list: json: cannot unmarshal object into Go value of type []json.RawMessage"},
+		{"an_object", `{"id": "a"}`, "the file is not a JSON list: found a JSON object"},
 		{"empty_list", `[]`, "the file lists no servers"},
 		{"number", `[7]`, "entry 1: expected an address or an object with id, address and non_voter"},
 		{"no_id", `[{"address": "10.0.0.1:8300"}]`, "entry 1: missing id"},

@@ -30,7 +30,9 @@ func NewConfigEntry(kind, name string) (ConfigEntry, error) {
 
 // UnknownToConsul reports whether servers of Consul do not know a kind, although its Go client
 // does. Earlier releases of this program have stored such entries.
-func UnknownToConsul(kind string) bool { return kind == api.RateLimitIPConfig || kind == api.RateLimit }
+func UnknownToConsul(kind string) bool {
+	return kind == api.RateLimitIPConfig || kind == api.RateLimit || kind == api.InferenceGateway
+}
 
 // SetConfigEntryIndex sets the raft indexes of an entry. No other goroutine may have
 // the entry yet.

@@ -79,7 +79,7 @@ var samples = parse(`{
 	"EnvoyListenerJSON": ` + customListener + `, "EnvoyClusterJSON": ` + customCluster + `, "MaxRequestHeadersKB": 90, "MaxEjectionPercent": 70,
 	"BalanceInboundConnections": "exact_balance", "BalanceOutboundConnections": "exact_balance", "Protocol": "grpc",
 	"TLSMinVersion": "TLSv1_1", "TLSMaxVersion": "TLSv1_2", "MinVersion": "TLSv1_1", "MaxVersion": "TLSv1_2",
-	"CipherSuites": ["TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"], "RetryOn": ["reset"], "RetryOnStatusCodes": [503], "Methods": ["PUT"],
+	"CipherSuites": ["TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"], "ECDHCurves": ["P-384"], "RetryOn": ["reset"], "RetryOnStatusCodes": [503], "Methods": ["PUT"],
 	"EnvoyVersion": "< 1.0.0", "ConsulVersion": "< 1.0.0", "Arguments": {"a": "b"}, "Check": {"TTL": "1h"}, "Checks": [{"TTL": "1h"}],
 	"SidecarService": {"Port": 21000, "Check": {"TTL": "1h"}}, "Proxy": {"DestinationServiceName": "other"}}`)
 

@@ -52,6 +52,7 @@ var rejected = []ignored.Row{
 	{In: "ingress-gateway", Paths: "Listeners.Protocol"}, // it must be the protocol of the listener's services
 	{In: "http-route tcp-route", Paths: "Parents.Kind"},
 	{In: "service-intentions", Paths: "Sources.Type Sources.LegacyID Sources.LegacyMeta"},
+	{In: "terminating-gateway", Paths: "CredentialInjection Services.Credential"},
 	{In: "catalog", Paths: "**.PeerName"},
 	{In: "catalog", Paths: "Datacenter Check.Node Checks.Node"}, // they must name an existing datacenter and the registration's node
 	{Paths: "**.SamenessGroup **.Namespace **.Partition **.DestinationNamespace **.DestinationPartition"},

@@ -3,11 +3,9 @@ package dataplane_test
 import (
 	"bytes"
 	"fmt"
-	"go/version"
 	"io"
 	"net"
 	"net/http"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -54,10 +52,7 @@ func rawHTTP2(t *testing.T, address string, fields ...string) string {
 
 // TestClientErrors sends bad requests to an upstream that ejects an instance at its first error. Both instances must stay in use.
 func TestClientErrors(t *testing.T) {
-	absolutePath := "400"
-	if version.Compare(runtime.Version(), "go1.27") >= 0 {
-		absolutePath = "PROTOCOL_ERROR" // net/http resets the stream before the proxy sees it
-	}
+	const absolutePath = "PROTOCOL_ERROR" // net/http resets the stream before the proxy sees it
 	for _, protocol := range []string{"http", "http2"} {
 		t.Run(protocol, func(t *testing.T) {
 			instance := func(name string) int {

@@ -80,7 +80,7 @@ func (res *watchResults) buildSnapshot(s settings, key proxyKey) *proxy.Snapshot
 	if entry != nil {
 		snap.Mesh, _ = wire.PlainEntry(entry.Entry).(*api.MeshConfigEntry)
 		snap.Curves = cached(res, entry, func() curves.Mesh {
-			given, _ := curves.Of(entry.Entry) // a value of the wrong type is rejected on write
+			given, _ := curves.Of(entry.Entry)
 			return given.Usable()
 		})
 	}

@@ -1,7 +1,7 @@
 package acl
 
 import (
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"strconv"
@@ -13,7 +13,7 @@ import (
 // HCL library knows no places and accepts texts that are cut off.
 type jsonReader struct {
 	text string
-	dec  *json.Decoder
+	dec  *jsontext.Decoder
 	end  int // where the last token ends
 
 	offset int // the offset of place
@@ -22,11 +22,11 @@ type jsonReader struct {
 
 // readJSON reads rules in JSON.
 func readJSON(rules string) ([]field, error) {
-	r := &jsonReader{text: rules, dec: json.NewDecoder(strings.NewReader(rules)), place: place{1, 1}}
-	r.dec.UseNumber()
+	dec := jsontext.NewDecoder(strings.NewReader(rules), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	r := &jsonReader{text: rules, dec: dec, place: place{1, 1}}
 	root, err := r.value()
 	if err == nil {
-		if _, err = r.dec.Token(); errors.Is(err, io.EOF) {
+		if _, err = r.dec.ReadToken(); errors.Is(err, io.EOF) {
 			return root.fields, nil
 		}
 		if err == nil {
@@ -39,22 +39,25 @@ func readJSON(rules string) ([]field, error) {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, mistake(r.placeOf(len(rules)), "the JSON is truncated")
 	}
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return nil, mistake(r.placeOf(int(syntax.ByteOffset)), "%w", syntax.Err)
+	}
 	return nil, mistake(r.placeOf(r.start(int(r.dec.InputOffset()))), "%w", err)
 }
 
 // next returns the next token and where it begins.
-func (r *jsonReader) next() (json.Token, place, error) {
+func (r *jsonReader) next() (jsontext.Token, place, error) {
 	begin := r.start(r.end)
-	t, err := r.dec.Token()
+	t, err := r.dec.ReadToken()
 	if err != nil {
-		return nil, place{}, err
+		return t, place{}, err
 	}
 	r.end = int(r.dec.InputOffset())
 	at := r.placeOf(begin)
-	if text, ok := t.(string); ok {
+	if t.Kind() == '"' {
 		// Consul reads the text between the quotes as Go does.
-		if same, err := strconv.Unquote(r.text[begin:r.end]); err != nil || same != text {
-			return nil, at, mistake(at, "Consul cannot parse the string %s", r.text[begin:r.end]).withHint("write its characters without a backslash")
+		if same, err := strconv.Unquote(r.text[begin:r.end]); err != nil || same != t.String() {
+			return t, at, mistake(at, "Consul cannot parse the string %s", r.text[begin:r.end]).withHint("write its characters without a backslash")
 		}
 	}
 	return t, at, nil
@@ -84,34 +87,32 @@ func (r *jsonReader) placeOf(offset int) place {
 func (r *jsonReader) value() (value, error) {
 	t, at, err := r.next()
 	v := value{at: at}
-	switch t := t.(type) {
-	case string:
-		v.kind, v.text = textValue, t
-	case json.Number:
+	if err != nil {
+		return v, err
+	}
+	switch t.Kind() {
+	case '"', '0':
 		v.kind, v.text = textValue, t.String()
-	case bool:
-		v.text = strconv.FormatBool(t)
-	case json.Delim:
-		if t == '{' {
-			v.kind = objectValue
-			v.fields, err = r.fields()
-		} else {
-			v.kind = listValue
-			v.items, err = r.items()
-		}
+	case 't', 'f':
+		v.text = t.String()
+	case '{':
+		v.kind = objectValue
+		v.fields, err = r.fields()
+	case '[':
+		v.kind = listValue
+		v.items, err = r.items()
 	}
 	return v, err
 }
 
 func (r *jsonReader) fields() ([]field, error) {
 	var list []field
-	for r.dec.More() {
+	for r.dec.PeekKind() != '}' {
 		name, at, err := r.next()
 		if err != nil {
 			return nil, err
 		}
-		f := field{at: at}
-		f.name, _ = name.(string) // the decoder returns only texts as names
+		f := field{at: at, name: name.String()}
 		if f.value, err = r.value(); err != nil {
 			return nil, err
 		}
@@ -123,7 +124,7 @@ func (r *jsonReader) fields() ([]field, error) {
 
 func (r *jsonReader) items() ([]value, error) {
 	var list []value
-	for r.dec.More() {
+	for r.dec.PeekKind() != ']' {
 		item, err := r.value()
 		if err != nil {
 			return nil, err

@@ -37,7 +37,7 @@ func TestEveryKindHasPermissions(t *testing.T) {
 		api.ProxyDefaults: open, api.MeshConfig: open,
 		api.ServiceIntentions: {"db-read db-write db-intentions", "db-intentions"},
 		api.JWTProvider:       {"web-write db-write mesh-read mesh-write", "mesh-write"},
-		api.RateLimit:         {}, api.RateLimitIPConfig: {},
+		api.RateLimit:         {}, api.RateLimitIPConfig: {}, api.InferenceGateway: {},
 		"a-future-kind": {},
 	}
 	for _, kind := range append(configentry.Kinds(func(*configentry.Kind) bool { return true }), "a-future-kind") {

@@ -2,27 +2,29 @@ package config
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 )
 
 // jsonReader reads JSON token by token, to know the line of each value. Decoding into a map would lose the lines, and the
 // JSON parser of the HCL library accepts invalid JSON and flattens lists.
 type jsonReader struct {
 	data   []byte
-	dec    *json.Decoder
+	dec    *jsontext.Decoder
 	line   int // of the last token
 	offset int // in data, to where line is counted
 }
 
 func parseJSON(data []byte) (*node, *Problem) {
-	r := &jsonReader{data: data, dec: json.NewDecoder(bytes.NewReader(data)), line: 1}
-	r.dec.UseNumber()
+	dec := jsontext.NewDecoder(bytes.NewReader(data), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	r := &jsonReader{data: data, dec: dec, line: 1}
 	n, err := r.value(0)
 	if err == nil {
-		if _, end := r.dec.Token(); end != io.EOF {
+		if rest := bytes.TrimLeft(data[r.offset:], " \t\r\n"); len(rest) > 0 {
+			r.moveTo(len(data) - len(rest))
 			err = errors.New("unexpected data after the end of the object")
 		}
 	}
@@ -33,8 +35,8 @@ func parseJSON(data []byte) (*node, *Problem) {
 }
 
 // next reads a token and sets line to its line.
-func (r *jsonReader) next() (json.Token, error) {
-	t, err := r.dec.Token()
+func (r *jsonReader) next() (jsontext.Token, error) {
+	t, err := r.dec.ReadToken()
 	if err == nil {
 		r.moveTo(int(r.dec.InputOffset()))
 	}
@@ -53,32 +55,34 @@ func (r *jsonReader) value(depth int) (*node, error) {
 		return nil, err
 	}
 	n := &node{line: r.line}
-	switch t := t.(type) {
-	case json.Number:
-		n.value = number(t)
-	case json.Delim:
+	switch kind := t.Kind(); kind {
+	case '"':
+		n.value = t.String()
+	case '0':
+		n.value = number(t.String())
+	case 't', 'f':
+		n.value = t.Bool()
+	case '{', '[':
 		if depth == maxDepth {
 			return nil, fmt.Errorf("objects and lists nest deeper than %d", maxDepth)
 		}
-		if t == '{' {
+		if kind == '{' {
 			n.value, err = r.members(depth + 1)
 		} else {
 			n.value, err = r.items(depth + 1)
 		}
-	default:
-		n.value = t
 	}
 	return n, err
 }
 
 func (r *jsonReader) members(depth int) ([]member, error) {
 	list := []member{}
-	for r.dec.More() {
+	for r.dec.PeekKind() != '}' {
 		name, err := r.next()
 		if err != nil {
 			return nil, err
 		}
-		m := member{name: name.(string), line: r.line} // the decoder returns only strings as keys
+		m := member{name: name.String(), line: r.line}
 		if m.value, err = r.value(depth); err != nil {
 			return nil, err
 		}
@@ -90,7 +94,7 @@ func (r *jsonReader) members(depth int) ([]member, error) {
 
 func (r *jsonReader) items(depth int) ([]*node, error) {
 	list := []*node{}
-	for r.dec.More() {
+	for r.dec.PeekKind() != ']' {
 		item, err := r.value(depth)
 		if err != nil {
 			return nil, err
@@ -106,30 +110,24 @@ func (r *jsonReader) problem(err error) *Problem {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		text = "the file ends in the middle of a value"
 		r.moveTo(len(bytes.TrimRight(r.data, "\r\n")))
-	} else {
-		r.moveTo(int(r.dec.InputOffset()))
-		r.skipSpace()
-		text += r.advice()
+	} else if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		r.moveTo(int(syntax.ByteOffset))
+		text = syntax.Err.Error() + jsonAdvice(r.data[r.offset:])
 	}
 	return &Problem{Line: r.line, Text: "invalid JSON: " + text}
 }
 
-// advice returns what to do about the character that the decoder has refused, for the two mistakes that people make most: a
+// trailingComma matches a comma after the last item.
+var trailingComma = regexp.MustCompile(`^,\s*[]}]`)
+
+// jsonAdvice returns what to do about the character that the decoder has refused, for the two mistakes that people make most: a
 // comma after the last item, and a comment.
-func (r *jsonReader) advice() string {
-	before := bytes.TrimRight(r.data[:r.offset], " \t\r\n")
-	rest := r.data[r.offset:]
+func jsonAdvice(rest []byte) string {
 	switch {
-	case bytes.HasSuffix(before, []byte(",")) && (bytes.HasPrefix(rest, []byte("}")) || bytes.HasPrefix(rest, []byte("]"))):
-		return "; remove the comma before it"
+	case trailingComma.Match(rest):
+		return "; remove the comma after the last item"
 	case bytes.HasPrefix(rest, []byte("/")) || bytes.HasPrefix(rest, []byte("#")):
 		return "; JSON has no comments: remove them, or write the file in HCL and name it .hcl"
 	}
 	return ""
-}
-
-// skipSpace moves to the character that the decoder has refused.
-func (r *jsonReader) skipSpace() {
-	rest := r.data[r.offset:]
-	r.moveTo(len(r.data) - len(bytes.TrimLeft(rest, " \t\r\n,:")))
 }

@@ -43,7 +43,7 @@ func Check(e wire.ConfigEntry) error {
 			return err
 		}
 	}
-	return first(k.rules.check(wire.PlainEntry(e)), checkCurves(e))
+	return k.rules.check(wire.PlainEntry(e))
 }
 
 // Stored gives access to the config entries of a datacenter, as they are before a write.

@@ -48,11 +48,7 @@ func Decode(raw map[string]any) (wire.ConfigEntry, error) {
 	if err != nil {
 		return nil, err
 	}
-	decode := api.DecodeConfigEntry
-	if kind == api.MeshConfig {
-		decode = decodeMesh
-	}
-	e, err := decode(named.(map[string]any))
+	e, err := api.DecodeConfigEntry(named.(map[string]any))
 	if err != nil {
 		return nil, err
 	}
@@ -196,9 +192,6 @@ func fieldsOf(t reflect.Type) structKeys {
 		if alias := f.Tag.Get("alias"); alias != "" {
 			keys[keyname.Fold(alias)] = f
 		}
-	}
-	if f, ok := extraFields[t]; ok {
-		keys[keyname.Fold(f.Name)] = f
 	}
 	knownFields.Store(t, keys)
 	return keys

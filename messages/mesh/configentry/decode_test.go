@@ -54,7 +54,7 @@ func TestLargeLimitsDoNotWrap(t *testing.T) {
 
 // TestKindsUnknownToConsul: such an entry would end servers of Consul in the same cluster.
 func TestKindsUnknownToConsul(t *testing.T) {
-	for _, kind := range []string{api.RateLimitIPConfig, api.RateLimit, "odd"} {
+	for _, kind := range []string{api.RateLimitIPConfig, api.RateLimit, api.InferenceGateway, "odd"} {
 		want := "invalid config entry kind: " + kind
 		if _, err := Decode(map[string]any{"Kind": kind, "Name": "x"}); err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %q", kind, err, want)

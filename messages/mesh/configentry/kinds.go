@@ -127,6 +127,11 @@ var kinds = []Kind{
 		Support: Unsupported, Scope: Local, Read: Operator, Write: Operator,
 		rules: rejected[*wire.OpaqueConfigEntry](errInvalidKind(api.RateLimit)),
 	},
+	{
+		Name: api.InferenceGateway, About: "a gateway to providers of language models",
+		Support: Unsupported, Scope: Local, Read: Operator, Write: Operator,
+		rules: rejected[*wire.OpaqueConfigEntry](errInvalidKind(api.InferenceGateway)),
+	},
 }
 
 // rejected returns the rules of a kind that clients cannot write.

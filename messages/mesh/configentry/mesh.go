@@ -1,11 +1,13 @@
 package configentry
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/mesh/curves"
 	"github.com/actor-consul/consul/messages/mesh/match"
 )
 
@@ -23,7 +25,8 @@ func checkMesh(e *api.MeshConfigEntry) error {
 		if way.tls == nil {
 			continue
 		}
-		if err := checkTLS(way.tls.TLSMinVersion, way.tls.TLSMaxVersion, way.tls.CipherSuites); err != nil {
+		lowest, highest := way.tls.TLSMinVersion, way.tls.TLSMaxVersion
+		if err := cmp.Or(checkTLS(lowest, highest, way.tls.CipherSuites), curves.Check(way.tls.ECDHCurves, lowest, highest)); err != nil {
 			return fmt.Errorf("error in %s TLS configuration: %w", way.name, err)
 		}
 	}

@@ -44,6 +44,8 @@ func TestSettingsThatEnvoyRejects(t *testing.T) {
 		`"Kind":"mesh","TLS":{"Incoming":{"TLSMinVersion":"TLSv1_1","ECDHCurves":["P-256"]}}`:                                                         "TLSv1_2 or higher",
 		`"Kind":"mesh","TLS":{"Incoming":{"TLSMaxVersion":"TLSv1_2","ECDHCurves":["X25519MLKEM768"]}}`:                                                "requires TLS 1.3",
 		`"Kind":"service-router","Name":"a","Routes":[{"Destination":{"RequestHeaders":` + lineBreak + `}}]`:                                          `Route[0]: request headers: "a"`,
+		`"Kind":"terminating-gateway","Name":"a","CredentialInjection":{"UDSPath":"/run/a"}`:                                                          "remove CredentialInjection",
+		`"Kind":"terminating-gateway","Name":"a","Services":[{"Name":"b","Credential":{"Mode":"inject"}}]`:                                            `remove Credential from service "b"`,
 		`"Kind":"service-splitter","Name":"a","Splits":[{"Weight":150},{"Weight":-50,"Service":"b"}]`:                                                 "Splits[1]: Weight",
 		`"Kind":"http-route","Name":"a","Rules":[{"Services":[{"Name":"a","ResponseFilters":{"Headers":[` + lineBreak + `]}}]}]`:                      "Rule[0], response headers",
 		`"Kind":"ingress-gateway","Name":"a","Listeners":[{"Port":1,"Protocol":"http","Services":[{"Name":"a","RequestHeaders":` + lineBreak + `}]}]`: "line break",

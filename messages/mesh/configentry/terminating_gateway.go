@@ -8,6 +8,9 @@ import (
 )
 
 func checkTerminatingGateway(e *api.TerminatingGatewayConfigEntry) error {
+	if e.CredentialInjection != nil {
+		return errors.New("credential injection is not supported: remove CredentialInjection")
+	}
 	seen := map[string]bool{}
 	for _, s := range e.Services {
 		switch {
@@ -17,6 +20,8 @@ func checkTerminatingGateway(e *api.TerminatingGatewayConfigEntry) error {
 			return fmt.Errorf("Service %q was specified more than once within a namespace", s.Name)
 		case (s.CertFile != "" || s.KeyFile != "") && (s.CAFile == "" || s.CertFile == "" || s.KeyFile == ""):
 			return fmt.Errorf("Service %q must have a CertFile, CAFile, and KeyFile specified for TLS origination", s.Name)
+		case s.Credential != nil:
+			return fmt.Errorf("credential injection is not supported: remove Credential from service %q", s.Name)
 		case s.SNI != "" && s.CAFile == "":
 			return fmt.Errorf("Service %q has SNI without CAFile: add CAFile to connect over TLS, or remove SNI to connect without it", s.Name)
 		}

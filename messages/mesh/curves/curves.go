@@ -1,5 +1,4 @@
-// Package curves adds ECDHCurves, a field of Consul 2.1, to the mesh config entry. The Go client's type lacks the field, so it is stored
-// like any field from a newer agent (see wire.PlainEntry). Earlier releases keep such fields, and Consul's older servers ignore them.
+// Package curves has the rules for ECDHCurves, the key exchange groups in the mesh config entry.
 package curves
 
 import (
@@ -34,57 +33,39 @@ func IDs[ID ~uint16](names []string) (all []ID) {
 	return all
 }
 
-type direction struct {
-	*api.MeshDirectionalTLSConfig
-	ECDHCurves []string
-}
-
-// entry is a mesh entry with the field.
-type entry struct {
-	*api.MeshConfigEntry
-	TLS struct{ Incoming, Outgoing *direction }
-}
-
 // FromJSON returns the curves in the JSON form of a mesh entry.
 func FromJSON(text []byte) (Mesh, error) {
-	var e struct {
-		TLS struct{ Incoming, Outgoing struct{ ECDHCurves []string } }
-	}
-	err := json.Unmarshal(text, &e)
-	return Mesh{e.TLS.Incoming.ECDHCurves, e.TLS.Outgoing.ECDHCurves}, err
-}
-
-// Of returns the curves of a mesh entry, which may be nil.
-func Of(e wire.ConfigEntry) (Mesh, error) {
-	if e == wire.PlainEntry(e) {
-		return Mesh{}, nil
-	}
-	text, err := json.Marshal(e)
-	if err != nil {
+	var e api.MeshConfigEntry
+	if err := json.Unmarshal(text, &e); err != nil {
 		return Mesh{}, err
 	}
-	return FromJSON(text)
+	return Of(&e)
 }
 
-// AddTo returns a mesh entry with the curves.
+// Of returns the curves of a mesh entry, which may be nil. The error is always nil.
+func Of(e wire.ConfigEntry) (m Mesh, _ error) {
+	mesh, _ := wire.PlainEntry(e).(*api.MeshConfigEntry)
+	if mesh == nil || mesh.TLS == nil {
+		return m, nil
+	}
+	if mesh.TLS.Incoming != nil {
+		m.Incoming = mesh.TLS.Incoming.ECDHCurves
+	}
+	if mesh.TLS.Outgoing != nil {
+		m.Outgoing = mesh.TLS.Outgoing.ECDHCurves
+	}
+	return m, nil
+}
+
+// AddTo sets the curves in those directions that the entry has, and returns it. The error is always nil.
 func (m Mesh) AddTo(plain *api.MeshConfigEntry) (wire.ConfigEntry, error) {
-	if plain.TLS == nil || len(m.Incoming)+len(m.Outgoing) == 0 {
-		return plain, nil
+	if plain.TLS != nil && plain.TLS.Incoming != nil {
+		plain.TLS.Incoming.ECDHCurves = m.Incoming
 	}
-	e := &entry{MeshConfigEntry: plain}
-	if plain.TLS.Incoming != nil {
-		e.TLS.Incoming = &direction{plain.TLS.Incoming, m.Incoming}
+	if plain.TLS != nil && plain.TLS.Outgoing != nil {
+		plain.TLS.Outgoing.ECDHCurves = m.Outgoing
 	}
-	if plain.TLS.Outgoing != nil {
-		e.TLS.Outgoing = &direction{plain.TLS.Outgoing, m.Outgoing}
-	}
-	r := &wire.ConfigEntryRequest{Entry: e}
-	data, err := r.MarshalBinary()
-	if err != nil {
-		return nil, err
-	}
-	err = r.UnmarshalBinary(data)
-	return r.Entry, err
+	return plain, nil
 }
 
 // Usable returns the curves without duplicates and unknown names, which Envoy would NACK.

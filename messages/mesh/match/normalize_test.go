@@ -24,11 +24,11 @@ func TestPath(t *testing.T) {
 		},
 		{InsecureDisablePathNormalization: true}:                     {"/a/../%61": "/a/../%61", "/a%00": "/a%00"},
 		{InsecureDisablePathNormalization: true, MergeSlashes: true}: {"//a/..///": "/a/../"},
-		{MergeSlashes: true}:                                         {"/": "/", "///": "//", "//a//b/": "/a/b/", "/a//../b": "/a/b", `/a/\b`: "/a/b"},
-		{PathWithEscapedSlashesAction: "KEEP_UNCHANGED"}:             {"/a%2Fb": "/a%2Fb"},
-		{PathWithEscapedSlashesAction: rejectRequest}:                {"/a%2Fb": rejected, "/a%5cb": rejected, "/a%252Fb": "/a%252Fb"},
-		{PathWithEscapedSlashesAction: unescapeAndForward}:           {"/a%2f..%2Fb": "/b", "/a%5c..%5Cb": "/b", "/a%2f/b": "/a//b"},
-		{PathWithEscapedSlashesAction: unescapeAndRedirect}:          {"/a%2f..%2Fb": "redirect /b", "/a/../b": "/b"},
+		{MergeSlashes: true}:                                {"/": "/", "///": "//", "//a//b/": "/a/b/", "/a//../b": "/a/b", `/a/\b`: "/a/b"},
+		{PathWithEscapedSlashesAction: "KEEP_UNCHANGED"}:    {"/a%2Fb": "/a%2Fb"},
+		{PathWithEscapedSlashesAction: rejectRequest}:       {"/a%2Fb": rejected, "/a%5cb": rejected, "/a%252Fb": "/a%252Fb"},
+		{PathWithEscapedSlashesAction: unescapeAndForward}:  {"/a%2f..%2Fb": "/b", "/a%5c..%5Cb": "/b", "/a%2f/b": "/a//b"},
+		{PathWithEscapedSlashesAction: unescapeAndRedirect}: {"/a%2f..%2Fb": "redirect /b", "/a/../b": "/b"},
 	} {
 		for raw, want := range cases {
 			got, redirect, err := n.Path(raw)

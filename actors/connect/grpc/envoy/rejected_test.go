@@ -54,10 +54,10 @@ func TestRejectedPublicListener(t *testing.T) {
 		}}
 	}
 	for want, extensions := range map[string][]wire.EnvoyExtension{
-		"rbac, refusal":                                  {},
-		"rbac needed, refusal":                           {inboundLua("needed", true)},
-		"rbac typo, rbac ignored, refusal":               {inboundLua("typo", false)},
-		"rbac typo needed, rbac needed ignored, refusal": {inboundLua("typo", false), inboundLua("needed", true)},
+		"rbac, refusal":                                                      {},
+		"rbac needed, refusal":                                               {inboundLua("needed", true)},
+		"rbac typo, rbac ignored, refusal":                                   {inboundLua("typo", false)},
+		"rbac typo needed, rbac needed ignored, refusal":                     {inboundLua("typo", false), inboundLua("needed", true)},
 		"rbac typo ext_authz, rbac ext_authz ignored, rbac ignored, refusal": {inboundLua("typo", false), authz(true)},
 		"rbac typo ext_authz, rbac ext_authz ignored, refusal":               {inboundLua("typo", false), authz(false)},
 	} {

@@ -4,10 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"github.com/hashicorp/consul/api"
-
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/mesh/curves"
 )
 
 // errEntryName is the usage error if -kind or -name is missing.
@@ -48,7 +45,7 @@ func (c *configReadCommand) Run(args []string) int {
 	case c.entry.kind == "" || c.entry.name == "":
 		return c.UsageError(errEntryName)
 	}
-	entry, err := c.read(agent)
+	entry, _, err := agent.ConfigEntries().Get(c.entry.kind, c.entry.name, c.Query())
 	if err != nil {
 		return c.RequestFailed("reading config entry "+c.entry.String(), err)
 	}
@@ -58,22 +55,4 @@ func (c *configReadCommand) Run(args []string) int {
 	}
 	c.UI.Output(string(text))
 	return 0
-}
-
-// read returns the entry. The Go client's type for the mesh entry lacks ECDHCurves, which would be lost if the output were written back.
-func (c *configReadCommand) read(agent *api.Client) (api.ConfigEntry, error) {
-	entry, _, err := agent.ConfigEntries().Get(c.entry.kind, c.entry.name, c.Query())
-	mesh, isMesh := entry.(*api.MeshConfigEntry)
-	if err != nil || !isMesh || mesh.TLS == nil {
-		return entry, err
-	}
-	var text json.RawMessage
-	if _, err := agent.Raw().Query("/v1/config/"+api.MeshConfig+"/"+api.MeshConfigMesh, &text, c.Query()); err != nil {
-		return nil, err
-	}
-	given, err := curves.FromJSON(text)
-	if err != nil {
-		return nil, err
-	}
-	return given.AddTo(mesh)
 }
