@@ -24,7 +24,7 @@ func (r *invocation) write(ctx context.Context, m endpoint.WriteMethod) error {
 		return err
 	}
 	keys := keysToLock(r.args)
-	if r.cfg.ACL.Enabled {
+	if r.cfg.ACL.Enabled || endpoint.AffectsMovedChecks(r.cfg.View(), r.args) {
 		keys = append(keys, endpoint.ClaimedIDs(r.cfg.View(), r.args)...)
 	}
 	if len(keys) > 0 {
@@ -61,10 +61,13 @@ func (r *invocation) writeExclusively(ctx context.Context, m endpoint.WriteMetho
 		if err != nil || body == nil {
 			return err
 		}
-		if txn, ok := body.(*wire.TxnRequest); ok {
-			guarded := *txn
-			guarded.Ops = view.GuardLocks(txn.Ops)
+		switch args := body.(type) {
+		case *wire.TxnRequest:
+			guarded := *args
+			guarded.Ops = view.GuardLocks(args.Ops)
 			body = &guarded
+		case *wire.RegisterRequest:
+			body = endpoint.WithMovedChecks(view, args)
 		}
 		// The next request must see the outcome of this entry, even if the client has given up.
 		if err := r.propose(context.WithoutCancel(ctx), m, body, term); err != nil {
@@ -122,9 +125,9 @@ func (r *invocation) propose(ctx context.Context, m endpoint.WriteMethod, body a
 // encode returns an entry for the log. An entry about the catalog does not get the token of the caller: followers of an earlier
 // version pass it on to replicas as it is. The request keeps the token, because it may still go to another leader.
 func (r *invocation) encode(t wire.MessageType, body any) ([]byte, error) {
-	if t == wire.RegisterRequestType || t == wire.DeregisterRequestType {
-		defer r.args.SetTokenSecret(r.args.TokenSecret())
-		r.args.SetTokenSecret("")
+	if args, ok := body.(wire.Request); ok && (t == wire.RegisterRequestType || t == wire.DeregisterRequestType) {
+		defer args.SetTokenSecret(args.TokenSecret())
+		args.SetTokenSecret("")
 	}
 	return wire.Encode(t, body)
 }

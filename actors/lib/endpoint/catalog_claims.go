@@ -26,6 +26,9 @@ func ClaimedIDs(view *state.View, args wire.Request) []string {
 		switch {
 		case args.ServiceID != "":
 			c.add("service", args.Node, args.ServiceID)
+			for check := range view.InstanceChecks(args.Node, args.ServiceID) {
+				c.add("check", args.Node, check.CheckID)
+			}
 		case args.CheckID != "":
 			c.add("check", args.Node, args.CheckID)
 		default:

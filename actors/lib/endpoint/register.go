@@ -51,14 +51,13 @@ func prepareRegister(env *Env, args *wire.RegisterRequest, _ *struct{}) (bool, e
 	if err := mayRegister(env, args); err != nil {
 		return false, err
 	}
-	args.Checks = append(args.Checks, movedChecks(env, args.Checks)...)
 	if err := checkNewNames(env, args); err != nil {
 		return false, err
 	}
 	if err := admitRegistration(env, args); err != nil {
 		return false, err
 	}
-	return !env.View.HasRegistration(args), nil
+	return !env.View.HasRegistration(WithMovedChecks(env.View, args)), nil
 }
 
 // admitRegistration keeps fields that an older server would drop out of the log.

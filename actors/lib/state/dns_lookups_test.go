@@ -66,11 +66,11 @@ func TestLookupByAddress(t *testing.T) {
 // that address, and not by other writes, however many nodes there are.
 func TestWatchAddress(t *testing.T) {
 	f := newFixture(t)
-	move := func(node, to string) *fixture {
-		return f.must(func(tx *Tx) error { return tx.EnsureNode(&wire.Node{Node: node, Address: to}) })
+	move := func(node, to string) {
+		f.must(func(tx *Tx) error { return tx.EnsureNode(&wire.Node{Node: node, Address: to}) })
 	}
-	serve := func(id, at string) *fixture {
-		return f.must(func(tx *Tx) error {
+	serve := func(id, at string) {
+		f.must(func(tx *Tx) error {
 			return tx.EnsureService("a", &wire.NodeService{ID: id, Service: id, Address: at})
 		})
 	}

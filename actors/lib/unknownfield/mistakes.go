@@ -39,6 +39,8 @@ func (f *Field) Mistaken() bool {
 		return true
 	case f.in == reflect.TypeFor[wire.CheckType]() && (f.alone || name == "url"): // an empty check would be dropped
 		return true
+	case f.in == reflect.TypeFor[wire.HealthCheck]() && f.alone: // a check without an ID cannot be stored
+		return true
 	case f.in == reflect.TypeFor[wire.HealthCheck]() && slices.Contains(checkFields, name): // some clients send an agent's check; neither runs
 		return false
 	case f.excess:
