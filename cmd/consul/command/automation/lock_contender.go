@@ -106,7 +106,10 @@ func (c *contender) acquire(ctx, giveUp context.Context, blocked func()) (child.
 	var outage time.Time // when the current series of failures began
 	for {
 		began := time.Now()
-		deadline, err := c.await(ctx, giveUp, blocked)
+		deadline, err := c.await(ctx, giveUp, func() {
+			outage = time.Time{}
+			blocked()
+		})
 		if !isOutage(err) {
 			return deadline, err
 		}

@@ -117,7 +117,7 @@ func (m semaphore) read(q *api.QueryOptions) (s lockState, err error) {
 		}
 	}
 	if value.Limit != m.limit {
-		s.conflict = fmt.Errorf("semaphore limit conflict (lock: %d, local: %d)", value.Limit, m.limit)
+		s.conflict = fmt.Errorf("semaphore limit conflict (lock: %d, local: %d); use the same -n as the other contenders", value.Limit, m.limit)
 	}
 	for session := range value.Holders {
 		if pair := locked[session]; pair != nil {

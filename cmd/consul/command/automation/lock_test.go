@@ -5,7 +5,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"os/signal"
 	"slices"
@@ -13,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 
@@ -120,6 +123,53 @@ func TestKeep(t *testing.T) {
 					t.Errorf("got %q, want %q", got, tt.want)
 				}
 			})
+		})
+	}
+}
+
+// interruptedKeys is a lock that is held elsewhere for a minute, at an agent that is down during the given periods.
+type interruptedKeys struct {
+	lockKeys
+	start   time.Time
+	outages [][2]time.Duration
+}
+
+func (k interruptedKeys) read(q *api.QueryOptions) (lockState, error) {
+	if q.WaitIndex != 0 {
+		<-time.After(time.Second)
+	}
+	now := time.Since(k.start)
+	if slices.ContainsFunc(k.outages, func(o [2]time.Duration) bool { return o[0] <= now && now < o[1] }) {
+		return lockState{}, &url.Error{Err: io.EOF}
+	}
+	if now > time.Minute {
+		return lockState{active: []string{"a"}}, nil
+	}
+	return lockState{index: 1, active: []string{"other"}}, nil
+}
+
+// RoundTrip fails the requests for sessions.
+func (interruptedKeys) RoundTrip(*http.Request) (*http.Response, error) { return nil, io.EOF }
+
+func TestContenderOutages(t *testing.T) {
+	const s = time.Second
+	for _, tt := range []struct {
+		outages  [][2]time.Duration
+		acquires bool
+	}{
+		{[][2]time.Duration{{2 * s, 7 * s}, {17 * s, 18 * s}}, true},
+		{[][2]time.Duration{{2 * s, 17 * s}}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			keys := interruptedKeys{start: time.Now(), outages: tt.outages}
+			agent, err := api.NewClient(&api.Config{HttpClient: &http.Client{Transport: keys}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			c := &contender{agent: agent, keys: keys, limit: 1, tolerance: minTolerance, session: lockSession{id: "a"}}
+			if _, err := c.acquire(t.Context(), t.Context(), func() {}); (err == nil) != tt.acquires {
+				t.Errorf("outages %v: %v", tt.outages, err)
+			}
 		})
 	}
 }

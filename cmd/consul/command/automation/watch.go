@@ -6,9 +6,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -110,7 +112,7 @@ func (c *watchCommand) setPassing(text string) error {
 
 // Run implements cli.Command.
 func (c *watchCommand) Run(args []string) int {
-	agent, handler, ok := c.ParseAndConnect(args, 0, -1)
+	handler, ok := c.Parse(args, 0, -1)
 	if !ok {
 		return 1
 	}
@@ -126,13 +128,20 @@ func (c *watchCommand) Run(args []string) int {
 	if c.changes && c.kind.Word != "keyprefix" {
 		return c.UsageError(fmt.Errorf("-changes needs -type=keyprefix"))
 	}
-	if len(handler) > 0 && c.lacksToken() && !watchplan.LacksACLs(ctx, agent) {
-		if agent, ok = c.awaitToken(ctx, agent); !ok {
+	cfg, waits := c.HTTP.Config(), len(handler) > 0 && c.lacksToken()
+	agent, ok := c.Connect(cfg)
+	if !ok {
+		return 1
+	}
+	if waits {
+		anonymous, ok := c.Client()
+		if !ok {
 			return 1
 		}
+		cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: c.awaitingToken(anonymous)}
 	}
 	if c.changes {
-		return c.watchChanges(ctx, handler)
+		return c.watchChanges(ctx, agent, cfg.HttpClient, handler)
 	}
 	if _, err := agent.Status().LeaderWithQueryOptions(new(api.QueryOptions).WithContext(ctx)); err != nil {
 		return c.RequestFailed("querying Consul agent", err)
@@ -162,15 +171,25 @@ func (c *watchCommand) lacksToken() bool {
 	return err == nil && token == ""
 }
 
-// awaitToken waits until the token file has been written, and returns a client that uses the token.
-func (c *watchCommand) awaitToken(ctx context.Context, anonymous *api.Client) (*api.Client, bool) {
-	c.UI.Warn("Waiting for a token in the empty file " + c.HTTP.Config().TokenFile)
-	for c.lacksToken() && !watchplan.LacksACLs(ctx, anonymous) {
-		if !wallclock.Pause(ctx, time.Second) {
-			return nil, false
+// awaitingToken returns a function that delays a request until the token file has been written, and then adds the token. A request
+// goes ahead without one while ACLs are disabled.
+func (c *watchCommand) awaitingToken(anonymous *api.Client) func(*http.Request) {
+	path := c.HTTP.Config().TokenFile
+	warn := sync.OnceFunc(func() { c.UI.Warn("Waiting for a token in the empty file " + path) })
+	return func(r *http.Request) {
+		for {
+			if token, _ := textfile.ReadToken(path); token != "" {
+				r.Header.Set("X-Consul-Token", token)
+				return
+			}
+			if watchplan.LacksACLs(r.Context(), anonymous) {
+				return
+			}
+			if warn(); !wallclock.Pause(r.Context(), time.Second) {
+				return
+			}
 		}
 	}
-	return c.Connect(c.HTTP.Config())
 }
 
 // follow runs the plan until it stops, or ctx is canceled.

@@ -19,14 +19,10 @@ import (
 
 var errNoChanges = errors.New("the agent does not support -changes, because it runs HashiCorp Consul or a release before 0.7.0; upgrade it, or omit -changes")
 
-// watchChanges passes each page of changes to the handler, until ctx is canceled.
-func (c *watchCommand) watchChanges(ctx context.Context, handler []string) int {
-	cfg, previous := c.HTTP.Config(), wire.KeyChanges{}
-	agent, ok := c.Connect(cfg)
-	if !ok {
-		return 1
-	}
-	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: func(r *http.Request) {
+// watchChanges passes each page of changes to the handler, until ctx is canceled. client is the HTTP client that agent uses.
+func (c *watchCommand) watchChanges(ctx context.Context, agent *api.Client, client *http.Client, handler []string) int {
+	var previous wire.KeyChanges
+	client.Transport = &cli.ChangingTransport{Next: client.Transport, Change: func(r *http.Request) {
 		query := r.URL.Query()
 		query.Set("recurse", "")
 		query.Set("since", previous.Cursor)

@@ -25,6 +25,9 @@ func parseExport(data []byte) ([]*api.KVPair, error) {
 	if err == nil && len(bytes.TrimSpace(data[decoder.InputOffset():])) > 0 {
 		err = errors.New("unexpected data after the list")
 	}
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+		err = fmt.Errorf("line %d: %w", lineAt(data, syntax.Offset), syntax)
+	}
 	if err != nil {
 		return nil, fmt.Errorf(`a list must be the output of "consul kv export": objects with key, flags and value (%w)`, err)
 	}
