@@ -41,6 +41,7 @@ func TestCatalogServicesShareCheckID(t *testing.T) {
 		{"shop", "passing", []string{"shop", "cart"}},
 		{"cart", "critical", []string{"shop"}},
 		{"shop", "critical", nil},
+		{"SHOP", "passing", []string{"shop"}},
 	} {
 		body := fmt.Sprintf(`{"Node":"ext","Address":"10.0.0.1","Service":{"Service":%q},"Check":{"CheckID":"c","ServiceID":%[1]q,"Status":%q}}`,
 			step.service, step.status)
@@ -85,5 +86,7 @@ func TestConcurrentWritesOfSharedCheckID(t *testing.T) {
 		}
 		report("shop", "critical")
 		besideCart(func() { put("deregister", `{"Node":"ext","ServiceID":"shop"}`) })
+		report("shop", "critical")
+		besideCart(func() { put("deregister", `{"Node":"ext"}`) })
 	}
 }

@@ -19,7 +19,7 @@ func ClaimedIDs(view *state.View, args wire.Request) []string {
 		if args.Service != nil {
 			c.add("service", args.Node, args.Service.ID)
 		}
-		for _, check := range args.Checks {
+		for _, check := range WithMovedChecks(view, args).Checks {
 			c.check(check)
 		}
 	case *wire.DeregisterRequest:
@@ -33,6 +33,10 @@ func ClaimedIDs(view *state.View, args wire.Request) []string {
 			c.add("check", args.Node, args.CheckID)
 		default:
 			c.node(args.Node, "")
+			_, checks := view.NodeChecks(nil, args.Node)
+			for _, check := range checks {
+				c.add("check", args.Node, check.CheckID)
+			}
 		}
 	case *wire.TxnRequest:
 		for _, op := range args.Ops {

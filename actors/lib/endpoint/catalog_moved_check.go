@@ -55,7 +55,8 @@ func WithMovedChecks(view *state.View, args *wire.RegisterRequest) *wire.Registe
 			all.Checks = append(all.Checks, moved(*old))
 		}
 		own := moved(*c)
-		if stored := view.StoredCheck(c.Node, own.CheckID); stored != nil && c.ServiceID != "" && stored.ServiceID == c.ServiceID {
+		if stored := view.StoredCheck(c.Node, own.CheckID); stored != nil && c.ServiceID != "" && identity.Equal(stored.ServiceID, c.ServiceID) {
+			own.CheckID = stored.CheckID
 			all.Checks = append(all.Checks, own)
 		}
 	}

@@ -56,6 +56,7 @@ type contender struct {
 	successor lockSession // replaces an invalidated session
 	seen      lockState   // the latest state while waiting
 	delayed   bool        // the lock was free, but could not be acquired
+	outage    time.Time   // when the current series of failures began while waiting
 }
 
 // lockSession is a session that is renewed until stop is called. The zero value is no session.
@@ -103,20 +104,15 @@ func (c *contender) newSession(ctx context.Context) (lockSession, error) {
 // acquire waits for the lock, and returns the command's first deadline. It makes one attempt even if giveUp is canceled, and calls
 // blocked whenever the lock is held elsewhere. Like a holder, it survives an outage that is shorter than the tolerance.
 func (c *contender) acquire(ctx, giveUp context.Context, blocked func()) (child.Instant, error) {
-	var outage time.Time // when the current series of failures began
 	for {
-		began := time.Now()
-		deadline, err := c.await(ctx, giveUp, func() {
-			outage = time.Time{}
-			blocked()
-		})
+		deadline, err := c.await(ctx, giveUp, blocked)
 		if !isOutage(err) {
 			return deadline, err
 		}
-		if outage.IsZero() || time.Since(began) > c.tolerance {
-			outage = time.Now()
+		if c.outage.IsZero() {
+			c.outage = time.Now()
 		}
-		if time.Since(outage) > c.tolerance || !wallclock.Pause(giveUp, retryInterval) {
+		if time.Since(c.outage) > c.tolerance || !wallclock.Pause(giveUp, retryInterval) {
 			return 0, err
 		}
 		c.replaceLostSession(ctx)
@@ -166,6 +162,7 @@ func (c *contender) await(ctx, giveUp context.Context, blocked func()) (child.In
 		c.seen = s
 		q = (&api.QueryOptions{RequireConsistent: true, WaitIndex: s.index, WaitTime: api.DefaultLockWaitTime}).WithContext(giveUp)
 		if len(s.active) >= c.limit {
+			c.outage = time.Time{}
 			blocked()
 			continue
 		}
@@ -173,6 +170,7 @@ func (c *contender) await(ctx, giveUp context.Context, blocked func()) (child.In
 		if ok, err := c.keys.acquire(ctx, s, lockclaim.Claim{Session: c.session.id}); ok || err != nil {
 			return sent.Add(c.tolerance), err
 		}
+		c.outage = time.Time{}
 		c.delayed, q.WaitTime = true, confirmInterval // the end of a lock delay changes no index
 	}
 }
@@ -197,7 +195,7 @@ func (c *contender) awaitFormerHolders(ctx context.Context, s lockState) error {
 			if session == nil || time.Since(began) > session.LockDelay {
 				break
 			}
-			q.WaitIndex = meta.LastIndex
+			c.outage, q.WaitIndex = time.Time{}, meta.LastIndex
 		}
 	}
 	return nil

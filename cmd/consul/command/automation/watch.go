@@ -10,7 +10,6 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -175,20 +174,29 @@ func (c *watchCommand) lacksToken() bool {
 // goes ahead without one while ACLs are disabled.
 func (c *watchCommand) awaitingToken(anonymous *api.Client) func(*http.Request) {
 	path := c.HTTP.Config().TokenFile
-	warn := sync.OnceFunc(func() { c.UI.Warn("Waiting for a token in the empty file " + path) })
+	var token, warned string // a watch sends one request at a time
 	return func(r *http.Request) {
-		for {
-			if token, _ := textfile.ReadToken(path); token != "" {
-				r.Header.Set("X-Consul-Token", token)
-				return
+		for token == "" {
+			var err error
+			if token, err = textfile.ReadToken(path); token != "" {
+				break
 			}
 			if watchplan.LacksACLs(r.Context(), anonymous) {
 				return
 			}
-			if warn(); !wallclock.Pause(r.Context(), time.Second) {
+			text := "Waiting for a token in the empty file " + path
+			if err != nil {
+				text = "Waiting for a token: " + err.Error()
+			}
+			if text != warned {
+				c.UI.Warn(text)
+				warned = text
+			}
+			if !wallclock.Pause(r.Context(), time.Second) {
 				return
 			}
 		}
+		r.Header.Set("X-Consul-Token", token)
 	}
 }
 

@@ -32,18 +32,21 @@ func TestWatchUsesLaterToken(t *testing.T) {
 		case r.URL.Path == "/v1/acl/token/self" && queries.Load() == 0:
 			http.Error(w, wire.ErrACLDisabled.Error(), http.StatusUnauthorized)
 		case r.URL.Path == "/v1/acl/token/self":
-			write("secret")
+			write(fmt.Sprint("secret-", queries.Load()))
 			http.Error(w, "ACL not found", http.StatusForbidden)
 		default:
+			if r.Header.Get("X-Consul-Token") != "" {
+				write("") // the watch keeps the token
+			}
 			w.Header().Set("X-Consul-Index", fmt.Sprint(queries.Add(1)))
 			fmt.Fprintf(w, `[{"Key":"query %d with [%s]"}]`, queries.Load(), r.Header.Get("X-Consul-Token"))
 		}
 	}))
 	defer agent.Close()
 	var output bytes.Buffer
-	handler := fmt.Sprintf(`cat >>%s; ! grep -q "query 2" %[1]s`, results)
+	handler := fmt.Sprintf(`cat >>%s; ! grep -q "query 3" %[1]s`, results)
 	Commands.Run([]string{"watch", "-http-addr=" + agent.URL, "-token-file=" + tokenFile, "-type=keyprefix", "-prefix=q", handler}, &output, &output)
-	if got, _ := os.ReadFile(results); !strings.Contains(string(got), "query 1 with []") || !strings.Contains(string(got), "query 2 with [secret]") {
+	if got, _ := os.ReadFile(results); !strings.Contains(string(got), "query 1 with []") || !strings.Contains(string(got), "query 3 with [secret-1]") {
 		t.Errorf("the handler got %s; output: %s", got, &output)
 	}
 }
