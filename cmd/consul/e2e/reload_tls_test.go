@@ -124,7 +124,7 @@ func (r *reloadTest) tlsSection(section string, dial func(*tls.Config) (*tls.Con
 		{on: s, change: values{section + "ca_path": filepath.Dir(both), section + "ca_file": ""}, seen: connects(theirs, works), with: strict},
 		{on: s, change: values{section + "tls_min_version": "TLSv1_3"}, seen: connects(catest.Files{}, fails)},
 		{on: s, change: values{section + "tls_cipher_suites": tls.CipherSuiteName(suite)}, seen: connects(catest.Files{}, func(state tls.ConnectionState, _ error) bool { return state.CipherSuite == suite })},
-		{on: s, change: values{section + "tls_ecdh_curves": "P-384"}, seen: connects(catest.Files{}, func(state tls.ConnectionState, _ error) bool { return state.CurveID == tls.CurveP384 })},
+		{on: s, change: values{section + "tls_ecdh_curves": "P-256"}, seen: connects(catest.Files{}, func(state tls.ConnectionState, _ error) bool { return state.CurveID == tls.CurveP256 })},
 		{on: s, change: strict, seen: connects(catest.Files{}, fails)},
 	}
 }

@@ -209,7 +209,7 @@ func writer(t *testing.T, a *agenttest.Agent) func(method, path, body string) (i
 // changeEverything includes changes that alter other objects without raising their index.
 func changeEverything(t *testing.T, a *agenttest.Agent) {
 	write := writer(t, a)
-	write("PUT", "/v1/acl/policy/"+write("GET", "/v1/acl/policy/name/reads", ""), `{"Name":"renamed","Rules":""}`)
+	write("PUT", "/v1/acl/policy/"+write("GET", "/v1/acl/policy/name/reads", ""), `{"Name":"renamed","Rules":"","Datacenters":null}`)
 	write("DELETE", "/v1/acl/role/"+write("GET", "/v1/acl/role/name/readers", ""), "")
 	write("DELETE", "/v1/acl/auth-method/ci", "")
 	write("DELETE", "/v1/kv/bulk/1?recurse", "")

@@ -90,6 +90,8 @@ func (c *cluster) httpCheck(name, address string) object {
 func (c *cluster) definitions(cfg object) {
 	check := c.fromType("file-check", reflect.TypeFor[config.Check]())
 	check["interval"] = "1s"
+	delete(check, "args") // a check has only one type, so these two have their own checks below
+	delete(check, "script")
 	checks := []object{
 		check,
 		c.httpCheck("failing", c.url("failing check", c.backend, "/fail")),
