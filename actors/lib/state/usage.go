@@ -11,6 +11,7 @@ import (
 func (q *Queries) ServiceUsage(ws memdb.WatchSet) (uint64, wire.ServiceUsage) {
 	usage := wire.ServiceUsage{ConnectServiceInstances: map[string]int{
 		"connect-native":                           0,
+		"inference-gateway":                        0, // not supported, but Consul's newer servers list it
 		string(wire.ServiceKindConnectProxy):       0,
 		string(wire.ServiceKindMeshGateway):        0,
 		string(wire.ServiceKindTerminatingGateway): 0,
