@@ -50,7 +50,7 @@ type contender struct {
 	finish    *os.File      // a line makes the command exit
 	exited    chan struct{} // closed when status is set
 	status    int
-	abandoned bool // it may never exit, or never get the lock
+	abandoned bool // it may never exit
 }
 
 func startCluster(t *testing.T, slots int) *cluster {

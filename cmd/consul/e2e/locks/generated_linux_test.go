@@ -132,9 +132,6 @@ func (r *run) lastingFault() {
 	r.t.Logf("%s on %s: %s, until its session is invalidated (by expiry: %t)", k.name, r.Agents()[k.agent].Name, f.name, expire)
 	repair := f.inject(r.cluster, k)
 	k.abandoned, r.hosts = true, r.hostsExcept(k.agent)
-	for _, other := range r.contenders {
-		other.abandoned = other.abandoned || other.agent == k.agent && !other.started()
-	}
 	if !expire {
 		r.destroySession(k, r.Agents()[r.hosts[0]])
 	}
@@ -156,7 +153,7 @@ func (r *run) awaitHolders() (holders []*contender) {
 			case k.abandoned || !k.running():
 			case k.started():
 				holders = append(holders, k)
-			default:
+			case slices.Contains(r.hosts, k.agent): // one on the faulty host may get the lock, but need not
 				waiting++
 			}
 		}
