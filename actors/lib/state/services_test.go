@@ -210,5 +210,5 @@ func TestServiceUsage(t *testing.T) {
 	equal(t, "instances", u.ServiceInstances, 4)
 	equal(t, "billable", u.BillableServiceInstances, 2)
 	equal(t, "proxies", u.ConnectServiceInstances["connect-proxy"], 1)
-	equal(t, "kinds", len(u.ConnectServiceInstances), 6)
+	equal(t, "kinds", len(u.ConnectServiceInstances), 7)
 }

@@ -136,7 +136,7 @@ type interruptedKeys struct {
 
 func (k interruptedKeys) read(q *api.QueryOptions) (lockState, error) {
 	if q.WaitIndex != 0 {
-		<-time.After(time.Second)
+		synctest.Sleep(time.Second)
 	}
 	now := time.Since(k.start)
 	if slices.ContainsFunc(k.outages, func(o [2]time.Duration) bool { return o[0] <= now && now < o[1] }) {
