@@ -10,7 +10,7 @@ for program in curl dpkg-deb zip; do
     command -v $program >/dev/null || { echo "cannot build the packages: $program is missing; install curl, dpkg and zip" >&2 && exit 1; }
 done
 
-NFPM=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+NFPM=github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1
 MAN=github.com/cpuguy83/go-md2man/v2@v2.0.7
 SBOM=github.com/CycloneDX/cyclonedx-gomod/cmd/cyclonedx-gomod@v1.10.0
 
