@@ -61,8 +61,8 @@
 // wait for an answer. Its request embeds Asked, which holds a channel for one
 // answer: the actor calls Answer or Refuse, and the goroutine receives the result.
 // If the actor panics on the request, the actor's guard refuses it at once. If the
-// actor is not running, ask.DeadLetters refuses it. Actors never wait for each
-// other: they answer a message with a message.
+// actor is not running, or stops first, ask.DeadLetters refuses it. Actors never
+// wait for each other: they answer a message with a message.
 //
 // # Published values
 //

@@ -35,6 +35,7 @@ func (p *pinnedDispatcher) run() {
 		case fn := <-p.scheduled:
 			fn()
 		case <-p.stopped:
+			p.runLate()
 			return
 		}
 	}
@@ -43,11 +44,20 @@ func (p *pinnedDispatcher) run() {
 // Schedule implements actor.Dispatcher. If the actor has just stopped, the function runs
 // on its own goroutine.
 func (p *pinnedDispatcher) Schedule(fn func()) {
+	p.scheduled <- fn
 	select {
 	case <-p.stopped:
+		p.runLate()
+	default:
+	}
+}
+
+// runLate runs a function that was scheduled around the stop, so that no request stays in the mailbox.
+func (p *pinnedDispatcher) runLate() {
+	select {
+	case fn := <-p.scheduled:
 		go fn()
 	default:
-		p.scheduled <- fn
 	}
 }
 

@@ -7,6 +7,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 )
 
+// newMailbox returns a mailbox for the root or one of its children.
+func (r *root) newMailbox(middleware ...actor.MailboxMiddleware) actor.Mailbox {
+	return r.tracer.Mailbox(&drainingMailbox{Mailbox: actor.Unbounded(middleware...)()})
+}
+
 // deferredMailbox is a mailbox that accepts messages as soon as the actor's name is
 // registered.
 //
@@ -70,4 +75,38 @@ func (m *deferredMailbox) Start() {
 	m.started.Store(true)
 	m.mu.Unlock()
 	m.Mailbox.Start()
+}
+
+// drainingMailbox turns the messages that a stopped actor has not handled into dead letters, so that requests among them fail. The
+// framework would drop them, and a requester without a deadline would wait forever.
+type drainingMailbox struct {
+	actor.Mailbox
+	actor.MessageInvoker      // the actor's context
+	stopped              bool // accessed only by the goroutine that runs the mailbox
+}
+
+// RegisterHandlers implements actor.Mailbox.
+func (m *drainingMailbox) RegisterHandlers(invoker actor.MessageInvoker, dispatcher actor.Dispatcher) {
+	m.MessageInvoker = invoker
+	m.Mailbox.RegisterHandlers(m, dispatcher)
+}
+
+// InvokeSystemMessage implements actor.MessageInvoker. An actor only ever stops in a system message.
+func (m *drainingMailbox) InvokeSystemMessage(msg any) {
+	m.MessageInvoker.InvokeSystemMessage(msg)
+	ctx := m.MessageInvoker.(actor.Context)
+	if _, registered := ctx.ActorSystem().ProcessRegistry.GetLocal(ctx.Self().Id); !registered {
+		m.stopped = true
+		m.PostSystemMessage(&actor.ResumeMailbox{}) // a failure has suspended it
+	}
+}
+
+// InvokeUserMessage implements actor.MessageInvoker.
+func (m *drainingMailbox) InvokeUserMessage(msg any) {
+	if !m.stopped {
+		m.MessageInvoker.InvokeUserMessage(msg)
+		return
+	}
+	ctx := m.MessageInvoker.(actor.Context)
+	ctx.ActorSystem().DeadLetter.SendUserMessage(ctx.Self(), msg)
 }

@@ -1,14 +1,18 @@
 package supervisor
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ask"
 )
 
 // TestDeferredMailbox sends messages to an actor as soon as its name is registered. The
@@ -57,4 +61,44 @@ func TestDeferredMailboxStop(t *testing.T) {
 			t.Errorf("heard %q, want %q", heard, want)
 		}
 	})
+}
+
+// TestStoppedActorFailsRequests sends a request without a deadline to a busy actor, which then stops or restarts.
+func TestStoppedActorFailsRequests(t *testing.T) {
+	for name, tt := range map[string]struct {
+		policy restartPolicy
+		crash  bool
+		want   error
+	}{
+		"stopped":   {policy: oneForOne, want: messages.ErrUnavailable},
+		"given_up":  {policy: noRestart, crash: true, want: messages.ErrUnavailable},
+		"restarted": {policy: oneForOne, crash: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newTestTree(t)
+				a := w.startWith(child{name: "b", policy: tt.policy, produce: testActor{}.produce})
+				w.at("b").Tell(&hang{time.Second})
+				synctest.Wait()
+				if tt.crash {
+					w.at("b").Tell(&crash{"boom"})
+				} else {
+					a.Stop()
+				}
+				result := make(chan error, 1)
+				go func() {
+					_, err := ask.Do(t.Context(), w.at("b"), &echo{})
+					result <- err
+				}()
+				select {
+				case err := <-result:
+					if !errors.Is(err, tt.want) {
+						t.Errorf("the request returned %v, want %v", err, tt.want)
+					}
+				case <-time.After(time.Minute):
+					t.Error("the request got no response")
+				}
+			})
+		})
+	}
 }

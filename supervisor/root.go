@@ -206,7 +206,7 @@ func (r *root) start(ctx actor.Context, i int) {
 	s.work = work.At(ctx.ActorSystem(), ctx.ActorSystem().NewLocalPID(path(c.name)))
 	props := actor.PropsFromProducer(guarded(forgetOnRestart(mailbox.Self(ctx), c), r.log.Named(c.name).With(logfield.Actor(c.name)), s.activity),
 		actor.WithMailbox(deferMessages(func() actor.Mailbox {
-			return &rejectingMailbox{r.tracer.Mailbox(actor.Unbounded(&s.counter)()), c.name, &s.rejecting}
+			return &rejectingMailbox{r.newMailbox(&s.counter), c.name, &s.rejecting}
 		})),
 		actor.WithDispatcher(s.dispatcher))
 	r.indexByPID[ctx.Self().Id+"/"+c.name] = i // the child may send messages before SpawnNamed returns

@@ -104,7 +104,7 @@ func startTree(ctx context.Context, sys *actor.ActorSystem, children []child, op
 	ask.DeadLetters(sys) // this stays in place until the process ends, so that requests after the stop get an error, too
 	a := &Agent{sys: sys, done: make(chan struct{}), replacement: func(context.Context) string { return "" }}
 	props := actor.PropsFromProducer(func() actor.Actor { return r },
-		actor.WithMailbox(func() actor.Mailbox { return r.tracer.Mailbox(actor.Unbounded()()) }),
+		actor.WithMailbox(func() actor.Mailbox { return r.newMailbox() }),
 		actor.WithGuardian(actor.NewOneForOneStrategy(0, 0, actor.DefaultDecider)))
 	pid, err := sys.Root.SpawnNamed(props, Name)
 	if err != nil {
