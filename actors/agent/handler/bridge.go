@@ -50,7 +50,7 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 	}
 	r.rerun = time.NewTimer(firstRerun)
 	r.rerun.Stop()
-	token := r.awaitToken(plan, cfg, log)
+	token, missing := r.awaitToken(plan, cfg, log)
 	var results *resultFilter
 	for r.ctx.Err() == nil {
 		client, err := cfg.Client(plan.Datacenter, token)
@@ -63,14 +63,16 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 			}
 		}
 		results.resume()
-		rerun, err := r.query(client, cfg, results.deliver)
+		rerun, err := r.query(client, cfg, results.deliver, missing)
 		if err != nil || r.ctx.Err() != nil {
 			return err
 		}
 		if rerun && r.failedAt.Load() != nil {
 			results = nil
 		}
-		if next, err := tokenOf(plan); err != nil {
+		if missing {
+			token, missing = r.awaitToken(plan, cfg, log)
+		} else if next, err := tokenOf(plan); err != nil {
 			r.named(log).Warn("a watch keeps its previous token", zap.Error(err))
 		} else {
 			token = next
@@ -103,19 +105,22 @@ func (r *run) lacksACLs(cfg *Config) bool {
 }
 
 // awaitToken waits until the watch has its token, or the run is stopped. Without the token, ACLs would silently filter the results.
-func (r *run) awaitToken(plan *watchplan.Plan, cfg *Config, log *zap.Logger) string {
+// While ACLs are disabled, it reports the token as missing instead of waiting.
+func (r *run) awaitToken(plan *watchplan.Plan, cfg *Config, log *zap.Logger) (token string, missing bool) {
 	for attempt := 0; ; attempt++ {
 		token, err := tokenOf(plan)
 		switch {
-		case err == nil, os.Getenv(api.HTTPTokenEnvName) != "", r.lacksACLs(cfg):
-			return token
+		case err == nil, os.Getenv(api.HTTPTokenEnvName) != "":
+			return token, false
+		case r.lacksACLs(cfg):
+			return "", true
 		case attempt == 0:
 			r.named(log).Info("a watch is waiting for its token file", zap.Error(err))
 		case attempt == tokenAttempts:
 			r.named(log).Error("a watch cannot start without its token; write it to the file, or unset "+api.HTTPTokenFileEnvName, zap.Error(err))
 		}
 		if !wallclock.Pause(r.ctx, tokenInterval) {
-			return ""
+			return "", true
 		}
 	}
 }
@@ -135,13 +140,19 @@ func tokenOf(plan *watchplan.Plan) (string, error) {
 
 // query runs blocking queries until the run is stopped, a rerun is due, or the agent's tokens are published again. The official client
 // needs a new plan after a repair: it backs off for minutes, and ignores a result that new permissions have changed without advancing
-// its index.
-func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc) (rerun bool, err error) {
+// its index. If the token is missing, query also returns once ACLs are enabled, and discards the result that they may have filtered.
+func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc, tokenMissing bool) (rerun bool, err error) {
 	plan, err := watchplan.Parse(maps.Clone(r.watch.Query))
 	if err != nil {
 		return false, err
 	}
-	plan.Handler = deliver
+	plan.Handler = func(index uint64, result any) {
+		if tokenMissing && !watchplan.ACLsDisabled(r.ctx, client) {
+			plan.Stop()
+			return
+		}
+		deliver(index, result)
+	}
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
 	replaced, timer, due := cfg.Tokens.Load().Replaced(), r.rerun.C, make(chan struct{}, 1)

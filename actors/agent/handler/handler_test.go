@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,13 +45,22 @@ type agent struct {
 	index   int
 	changed chan struct{} // closed with the next change
 
-	received chan string // "INDEX VALUE" from a handler
+	aclsDisabled atomic.Bool
+	received     chan string // "INDEX VALUE" from a handler
 }
 
 func newAgent(t *testing.T) *agent {
 	a := &agent{value: "one", index: 7, changed: make(chan struct{}), received: make(chan string, 10)}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/v1/kv/k", a.get)
+	mux.HandleFunc("/v1/status/leader", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `"127.0.0.1:8300"`) })
+	mux.HandleFunc("/v1/acl/token/self", func(w http.ResponseWriter, _ *http.Request) {
+		if a.aclsDisabled.Load() {
+			http.Error(w, "ACL support disabled", http.StatusUnauthorized)
+			return
+		}
+		http.Error(w, "ACL not found", http.StatusForbidden)
+	})
 	mux.HandleFunc("POST /handler", func(w http.ResponseWriter, r *http.Request) {
 		a.received <- r.Header.Get("X-Consul-Index") + " " + valueIn(t, r.Body)
 		if r.Header.Get("Team") != "shop" {

@@ -100,7 +100,7 @@ func TestOnlyLastingQueryFailureIsAnError(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		cfg := &Config{Library: hclog.New(&hclog.LoggerOptions{Output: &output}), Tokens: new(messages.Published[messages.AgentTokens])}
-		_, err = (&run{watch: keyWatch(), ctx: ctx, rerun: time.NewTimer(time.Hour)}).query(client, cfg, nil)
+		_, err = (&run{watch: keyWatch(), ctx: ctx, rerun: time.NewTimer(time.Hour)}).query(client, cfg, nil, false)
 		const line = `\].*Watch errored.*setting="?watches\[0\].*key=k.*\n`
 		if err != nil || !regexp.MustCompile(`^(.*WARN`+line+`){2}.*ERROR`+line+`$`).Match(output.Bytes()) {
 			t.Errorf("the query ends with %v after:\n%s", err, &output)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/consul/api"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
@@ -24,22 +25,53 @@ func TestFailedHandlerRunsAgain(t *testing.T) {
 }
 
 func TestWatchWaitsForItsTokenFile(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "token")
-	t.Setenv(api.HTTPTokenFileEnvName, path)
-	if err := os.WriteFile(path, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	path := emptyTokenFile(t)
 	a, j, other := newAgent(t), newJournal(t), newJournal(t)
 	withToken := other.watch("echo $CONSUL_INDEX")
 	withToken.Query["token"] = "its own"
 	_, logs := start(t, a, j.watch("echo $CONSUL_INDEX"), withToken)
 	other.await(t, "7")
-	if !realtime.Poll(time.Millisecond, 30*time.Second, func() bool { return logs.FilterMessageSnippet("waiting for its token").Len() > 0 }) {
-		t.Fatal("the watch does not wait")
-	}
+	awaitWaiting(t, logs)
 	a.put("two")
 	if err := os.WriteFile(path, []byte("secret"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	j.await(t, "8")
+}
+
+// A running client agent can inherit acl.enabled from its servers.
+func TestWatchWaitsForItsTokenOnceACLsAreEnabled(t *testing.T) {
+	path := emptyTokenFile(t)
+	a, j := newAgent(t), newJournal(t)
+	a.aclsDisabled.Store(true)
+	_, logs := start(t, a, j.watch("echo $CONSUL_INDEX"))
+	j.await(t, "7")
+	a.put("two")
+	j.await(t, "7 8")
+
+	a.aclsDisabled.Store(false)
+	a.put("filtered")
+	awaitWaiting(t, logs)
+	a.put("four")
+	if err := os.WriteFile(path, []byte("secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	j.await(t, "7 8 10")
+}
+
+func emptyTokenFile(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "token")
+	t.Setenv(api.HTTPTokenFileEnvName, path)
+	if err := os.WriteFile(path, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func awaitWaiting(t *testing.T, logs *observer.ObservedLogs) {
+	t.Helper()
+	if !realtime.Poll(time.Millisecond, 30*time.Second, func() bool { return logs.FilterMessageSnippet("waiting for its token").Len() > 0 }) {
+		t.Fatal("the watch does not wait")
+	}
 }
