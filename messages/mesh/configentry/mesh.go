@@ -1,7 +1,6 @@
 package configentry
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -26,7 +25,7 @@ func checkMesh(e *api.MeshConfigEntry) error {
 			continue
 		}
 		lowest, highest := way.tls.TLSMinVersion, way.tls.TLSMaxVersion
-		if err := cmp.Or(checkTLS(lowest, highest, way.tls.CipherSuites), curves.Check(way.tls.ECDHCurves, lowest, highest)); err != nil {
+		if err := first(checkTLS(lowest, highest, way.tls.CipherSuites), curves.Check(way.tls.ECDHCurves, lowest, highest)); err != nil {
 			return fmt.Errorf("error in %s TLS configuration: %w", way.name, err)
 		}
 	}

@@ -57,15 +57,23 @@ func Of(e wire.ConfigEntry) (m Mesh, _ error) {
 	return m, nil
 }
 
-// AddTo sets the curves in those directions that the entry has, and returns it. The error is always nil.
+// AddTo returns a mesh entry with the curves, in those directions that it has. The error is always nil.
 func (m Mesh) AddTo(plain *api.MeshConfigEntry) (wire.ConfigEntry, error) {
-	if plain.TLS != nil && plain.TLS.Incoming != nil {
-		plain.TLS.Incoming.ECDHCurves = m.Incoming
+	if plain.TLS == nil || len(m.Incoming)+len(m.Outgoing) == 0 {
+		return plain, nil
 	}
-	if plain.TLS != nil && plain.TLS.Outgoing != nil {
-		plain.TLS.Outgoing.ECDHCurves = m.Outgoing
+	entry := *plain
+	entry.TLS = &api.MeshTLSConfig{Incoming: with(plain.TLS.Incoming, m.Incoming), Outgoing: with(plain.TLS.Outgoing, m.Outgoing)}
+	return &entry, nil
+}
+
+func with(direction *api.MeshDirectionalTLSConfig, curves []string) *api.MeshDirectionalTLSConfig {
+	if direction == nil {
+		return nil
 	}
-	return plain, nil
+	changed := *direction
+	changed.ECDHCurves = curves
+	return &changed
 }
 
 // Usable returns the curves without duplicates and unknown names, which Envoy would NACK.
