@@ -119,6 +119,19 @@ func (n *node) submit() {
 		case *messages.AwaitEntries:
 			n.pending <- &pending{future: noEntry{}, barrier: &msg.Asked}
 		}
+		if n.closed() { // complete may be waiting for a result that never comes
+			n.failPending()
+		}
+	}
+}
+
+// closed reports whether the library is being shut down, after which it may never report a request's result.
+func (n *node) closed() bool {
+	select {
+	case <-n.done:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -140,7 +153,11 @@ func (wrongTerm) Error() error { return raft.ErrNotLeader }
 func (n *node) complete() {
 	for p := range n.pending {
 		n.current.Store(p)
-		p.settle(n.cfg.entryError(p.future.Error()))
+		if n.closed() { // failPending may have missed this request
+			p.settle(messages.ErrLeadershipLost)
+		} else {
+			p.settle(n.cfg.entryError(p.future.Error()))
+		}
 		n.release(p.size())
 	}
 	n.current.Store(nil)

@@ -140,3 +140,38 @@ func (c slowWrites) Write(b []byte) (int, error) {
 	}
 	return c.Conn.Write(b)
 }
+
+// lostFuture is the future of an entry that a stopped library has not handled.
+type lostFuture struct{ ctx context.Context }
+
+func (f lostFuture) Error() error {
+	<-f.ctx.Done()
+	return f.ctx.Err()
+}
+
+// A request can be between two queues when the stop fails the pending ones. Its caller may have no deadline.
+func TestStopFailsRequestsBetweenQueues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		completing, submitting := newNode(Config{Logger: zap.NewNop()}, nil), newNode(Config{Logger: zap.NewNop()}, nil)
+		entry, await := new(messages.ApplyEntry), new(messages.AwaitEntries)
+		applied, awaited := entry.Expect(), await.Expect()
+
+		close(completing.done)
+		completing.pending <- &pending{future: lostFuture{t.Context()}, apply: entry}
+		close(completing.pending)
+		go completing.complete()
+
+		close(submitting.done)
+		submitting.enqueue(await, 0)
+		close(submitting.requests)
+		go submitting.submit()
+
+		synctest.Wait()
+		if len(applied) == 0 || !errors.Is((<-applied).Err, messages.ErrLeadershipLost) {
+			t.Error("the entry without a result has not failed")
+		}
+		if len(awaited) == 0 || !errors.Is((<-awaited).Err, messages.ErrLeadershipLost) {
+			t.Error("the request that was submitted late has not failed")
+		}
+	})
+}
