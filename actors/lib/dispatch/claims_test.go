@@ -67,3 +67,50 @@ func TestIDIsNotTakenWhileItsWriteIsInFlight(t *testing.T) {
 		}
 	})
 }
+
+// TestClaimsFollowTheState queues two writes behind the one that gives db a failing check. Once that is applied, web's registration copies
+// the check, so it must not be in flight together with db's deregistration.
+func TestClaimsFollowTheState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := lockServer(t)
+		proposed := make(chan *messages.ApplyEntry, 3)
+		s.held = func(entry *messages.ApplyEntry) { proposed <- entry }
+		registration := func(service, status string) *wire.RegisterRequest {
+			return &wire.RegisterRequest{
+				Node: "external", Address: "10.0.0.1", Service: &wire.NodeService{ID: service, Service: service},
+				Checks: wire.HealthChecks{{Node: "external", CheckID: "c", ServiceID: service, Status: status}},
+			}
+		}
+		apply := func(r *wire.RegisterRequest) {
+			s.index++
+			if err := s.store.Update(s.index, time.Now(), func(tx *state.Tx) error { return tx.EnsureRegistration(r) }); err != nil {
+				t.Fatal(err)
+			}
+		}
+		send := func(m endpoint.Method, args wire.Request) {
+			go func() {
+				if err := s.inv.As(acl.Token("")).Invoke(t.Context(), m, args, m.NewReply()); err != nil {
+					t.Error(err)
+				}
+			}()
+			synctest.Wait()
+		}
+		withoutCheck := registration("db", "")
+		withoutCheck.Checks = nil
+		apply(withoutCheck)
+		send(&endpoint.Register, registration("db", wire.HealthCritical))
+		send(&endpoint.Register, registration("web", wire.HealthPassing))
+		send(&endpoint.Deregister, &wire.DeregisterRequest{Node: "external", ServiceID: "db"})
+		apply(registration("db", wire.HealthCritical))
+
+		for range 3 {
+			if len(proposed) != 1 {
+				t.Errorf("%d entries are in flight, want 1", len(proposed))
+			}
+			if len(proposed) > 0 {
+				(<-proposed).Answer(messages.Applied{})
+			}
+			synctest.Wait()
+		}
+	})
+}

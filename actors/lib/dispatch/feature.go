@@ -74,5 +74,5 @@ func (a Access) CommitExclusively(ctx context.Context, key string, m endpoint.Wr
 	if !s.Leads() || !s.Ready {
 		return messages.ErrNotLeader
 	}
-	return (&invocation{Access: a, method: m, args: args, reply: reply}).lock(ctx, m, []string{key}, s.Term)
+	return (&invocation{Access: a, method: m, args: args, reply: reply}).lock(ctx, m, func() []string { return []string{key} }, s.Term)
 }

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
@@ -23,20 +24,30 @@ func (r *invocation) write(ctx context.Context, m endpoint.WriteMethod) error {
 	if err != nil || body == nil {
 		return err
 	}
-	keys := keysToLock(r.args)
-	if r.cfg.ACL.Enabled || endpoint.AffectsMovedChecks(r.cfg.View(), r.args) {
-		keys = append(keys, endpoint.ClaimedIDs(r.cfg.View(), r.args)...)
-	}
-	if len(keys) > 0 {
-		return r.lock(ctx, m, keys, s.Term)
+	if len(r.exclusiveKeys()) > 0 {
+		return r.lock(ctx, m, r.exclusiveKeys, s.Term)
 	}
 	return r.propose(ctx, m, body, anyTerm)
 }
 
-// lock executes a write that acquires the locks of keys or claims IDs in the catalog, after other such writes have been applied.
-func (r *invocation) lock(ctx context.Context, m endpoint.WriteMethod, keys []string, term uint64) error {
+// exclusiveKeys returns the keys whose locks a write acquires, and the IDs that it claims in the current catalog.
+func (r *invocation) exclusiveKeys() []string {
+	keys := keysToLock(r.args)
+	if view := r.cfg.View(); r.cfg.ACL.Enabled || endpoint.AffectsMovedChecks(view, r.args) {
+		keys = append(keys, endpoint.ClaimedIDs(view, r.args)...)
+	}
+	return keys
+}
+
+// lock executes a write after the other writes with a common key have been applied.
+func (r *invocation) lock(ctx context.Context, m endpoint.WriteMethod, currentKeys func() []string, term uint64) error {
 	for {
+		keys := currentKeys()
 		leave, wait := r.locking.enter(keys)
+		if wait == nil && !slices.Equal(keys, currentKeys()) { // their previous holder has changed the state in between
+			leave()
+			continue
+		}
 		if wait == nil {
 			defer leave()
 			return r.writeExclusively(ctx, m, term)
