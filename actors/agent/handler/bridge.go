@@ -25,8 +25,6 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/backoff"
 	"github.com/actor-consul/consul/messages/lib/redirect"
-	"github.com/actor-consul/consul/messages/lib/textfile"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/watchplan"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -38,8 +36,6 @@ const (
 	killDelay = 500 * time.Millisecond
 	// firstRerun and lastRerun bound the backoff before a failed handler runs again.
 	firstRerun, lastRerun = 5 * time.Second, time.Minute
-	// tokenInterval is how often a waiting watch reads the token file. The wait becomes an error after tokenAttempts.
-	tokenInterval, tokenAttempts = time.Second, 30
 )
 
 // follow runs the handler of a watch for each result, until the run is stopped.
@@ -98,61 +94,15 @@ func (r *run) newResults(log *zap.Logger) (*resultFilter, error) {
 	return &resultFilter{handler: plan.Handler, index: last, delivered: last != 0 && plan.Type == "event"}, nil
 }
 
-// lacksACLs reports whether the cluster is known to need no token.
-func (r *run) lacksACLs(cfg *Config) bool {
-	client, err := cfg.Client("", "")
-	return err == nil && watchplan.LacksACLs(r.ctx, client)
-}
-
-// awaitToken waits until the watch has its token, or the run is stopped. Without the token, ACLs would silently filter the results.
-// While ACLs are disabled, it reports the token as missing instead of waiting.
-func (r *run) awaitToken(plan *watchplan.Plan, cfg *Config, log *zap.Logger) (token string, missing bool) {
-	for attempt := 0; ; attempt++ {
-		token, err := tokenOf(plan)
-		switch {
-		case err == nil, os.Getenv(api.HTTPTokenEnvName) != "":
-			return token, false
-		case r.lacksACLs(cfg):
-			return "", true
-		case attempt == 0:
-			r.named(log).Info("a watch is waiting for its token file", zap.Error(err))
-		case attempt == tokenAttempts:
-			r.named(log).Error("a watch cannot start without its token; write it to the file, or unset "+api.HTTPTokenFileEnvName, zap.Error(err))
-		}
-		if !wallclock.Pause(r.ctx, tokenInterval) {
-			return "", true
-		}
-	}
-}
-
-// tokenOf returns a watch's own token, or else the one in CONSUL_HTTP_TOKEN_FILE. The official client would ignore an empty file.
-func tokenOf(plan *watchplan.Plan) (string, error) {
-	path := os.Getenv(api.HTTPTokenFileEnvName)
-	if plan.Token != "" || path == "" {
-		return plan.Token, nil
-	}
-	token, err := textfile.ReadToken(path)
-	if err == nil && token == "" {
-		err = fmt.Errorf("the token file %s is empty", path)
-	}
-	return token, err
-}
-
 // query runs blocking queries until the run is stopped, a rerun is due, or the agent's tokens are published again. The official client
 // needs a new plan after a repair: it backs off for minutes, and ignores a result that new permissions have changed without advancing
-// its index. If the token is missing, query also returns once ACLs are enabled, and discards the result that they may have filtered.
+// its index.
 func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc, tokenMissing bool) (rerun bool, err error) {
 	plan, err := watchplan.Parse(maps.Clone(r.watch.Query))
 	if err != nil {
 		return false, err
 	}
-	plan.Handler = func(index uint64, result any) {
-		if tokenMissing && !watchplan.ACLsDisabled(r.ctx, client) {
-			plan.Stop()
-			return
-		}
-		deliver(index, result)
-	}
+	plan.Handler = deliver
 	ctx, cancel := context.WithCancel(r.ctx)
 	defer cancel()
 	replaced, timer, due := cfg.Tokens.Load().Replaced(), r.rerun.C, make(chan struct{}, 1)
@@ -165,6 +115,9 @@ func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc, 
 		}
 		plan.Stop()
 	}()
+	if tokenMissing {
+		stopWhenTokenMatters(ctx, plan, client)
+	}
 	err = plan.RunWithClientAndHclog(client, queryLog{cfg.Library, r})
 	return len(due) > 0, err
 }

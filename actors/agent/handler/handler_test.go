@@ -45,8 +45,9 @@ type agent struct {
 	index   int
 	changed chan struct{} // closed with the next change
 
-	aclsDisabled atomic.Bool
-	received     chan string // "INDEX VALUE" from a handler
+	aclsDisabled, gotToken atomic.Bool
+
+	received chan string // "INDEX VALUE" from a handler
 }
 
 func newAgent(t *testing.T) *agent {
@@ -75,10 +76,17 @@ func newAgent(t *testing.T) *agent {
 
 // get answers a blocking query for the key.
 func (a *agent) get(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("X-Consul-Token") == "secret" {
+		a.gotToken.Store(true)
+	}
 	for {
 		a.mu.Lock()
 		value, index, changed := a.value, a.index, a.changed
 		a.mu.Unlock()
+		if value == "denied" {
+			http.Error(w, "Permission denied", http.StatusForbidden)
+			return
+		}
 		if r.URL.Query().Get("index") != fmt.Sprint(index) {
 			w.Header().Set("X-Consul-Index", fmt.Sprint(index))
 			w.Header().Set("X-Consul-LastContact", "0")

@@ -41,22 +41,26 @@ func TestWatchWaitsForItsTokenFile(t *testing.T) {
 
 // A running client agent can inherit acl.enabled from its servers.
 func TestWatchWaitsForItsTokenOnceACLsAreEnabled(t *testing.T) {
-	path := emptyTokenFile(t)
-	a, j := newAgent(t), newJournal(t)
-	a.aclsDisabled.Store(true)
-	_, logs := start(t, a, j.watch("echo $CONSUL_INDEX"))
-	j.await(t, "7")
-	a.put("two")
-	j.await(t, "7 8")
+	for _, response := range []string{"filtered", "denied"} {
+		t.Run(response, func(t *testing.T) {
+			path := emptyTokenFile(t)
+			a, j := newAgent(t), newJournal(t)
+			a.aclsDisabled.Store(true)
+			_, logs := start(t, a, j.watch("echo $CONSUL_INDEX"))
+			j.await(t, "7")
+			a.put("two")
+			j.await(t, "7 8")
 
-	a.aclsDisabled.Store(false)
-	a.put("filtered")
-	awaitWaiting(t, logs)
-	a.put("four")
-	if err := os.WriteFile(path, []byte("secret"), 0o600); err != nil {
-		t.Fatal(err)
+			a.aclsDisabled.Store(false)
+			a.put(response)
+			awaitWaiting(t, logs)
+			a.put("four")
+			if err := os.WriteFile(path, []byte("secret"), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			j.await(t, "7 8 10")
+		})
 	}
-	j.await(t, "7 8 10")
 }
 
 func emptyTokenFile(t *testing.T) string {
@@ -73,5 +77,19 @@ func awaitWaiting(t *testing.T, logs *observer.ObservedLogs) {
 	t.Helper()
 	if !realtime.Poll(time.Millisecond, 30*time.Second, func() bool { return logs.FilterMessageSnippet("waiting for its token").Len() > 0 }) {
 		t.Fatal("the watch does not wait")
+	}
+}
+
+func TestBlockedWatchPicksUpItsToken(t *testing.T) {
+	path := emptyTokenFile(t)
+	a, j := newAgent(t), newJournal(t)
+	a.aclsDisabled.Store(true)
+	start(t, a, j.watch("echo $CONSUL_INDEX"))
+	j.await(t, "7")
+	if err := os.WriteFile(path, []byte("secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if !realtime.Poll(time.Millisecond, 30*time.Second, a.gotToken.Load) {
+		t.Error("the watch has not repeated its query with the token")
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"strconv"
 	"strings"
@@ -18,7 +17,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/child"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/lib/spool"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/watchplan"
 )
@@ -137,7 +135,7 @@ func (c *watchCommand) Run(args []string) int {
 		if !ok {
 			return 1
 		}
-		cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: c.awaitingToken(anonymous)}
+		cfg.HttpClient.Transport = &tokenTransport{next: cfg.HttpClient.Transport, anonymous: anonymous, path: cfg.TokenFile, ui: c.UI}
 	}
 	if c.changes {
 		return c.watchChanges(ctx, agent, cfg.HttpClient, handler)
@@ -158,46 +156,6 @@ func (c *watchCommand) Run(args []string) int {
 		return c.RequestFailed("querying Consul agent", err)
 	}
 	return status
-}
-
-// lacksToken reports whether the token file is still empty. ACLs would then silently filter the handler's input.
-func (c *watchCommand) lacksToken() bool {
-	cfg := c.HTTP.Config()
-	if info, err := os.Stat(cfg.TokenFile); cfg.Token != "" || err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
-		return false
-	}
-	token, err := textfile.ReadToken(cfg.TokenFile)
-	return err == nil && token == ""
-}
-
-// awaitingToken returns a function that delays a request until the token file has been written, and then adds the token. A request
-// goes ahead without one while ACLs are disabled.
-func (c *watchCommand) awaitingToken(anonymous *api.Client) func(*http.Request) {
-	path := c.HTTP.Config().TokenFile
-	var token, warned string // a watch sends one request at a time
-	return func(r *http.Request) {
-		for token == "" {
-			var err error
-			if token, err = textfile.ReadToken(path); token != "" {
-				break
-			}
-			if watchplan.LacksACLs(r.Context(), anonymous) {
-				return
-			}
-			text := "Waiting for a token in the empty file " + path
-			if err != nil {
-				text = "Waiting for a token: " + err.Error()
-			}
-			if text != warned {
-				c.UI.Warn(text)
-				warned = text
-			}
-			if !wallclock.Pause(r.Context(), time.Second) {
-				return
-			}
-		}
-		r.Header.Set("X-Consul-Token", token)
-	}
 }
 
 // follow runs the plan until it stops, or ctx is canceled.

@@ -7,14 +7,15 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
+	"slices"
 	"sync/atomic"
 	"testing"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// TestWatchUsesLaterToken starts a watch without ACLs. They are enabled after its first result, and the token file is written later still.
+// TestWatchUsesLaterToken starts a watch without ACLs. They are enabled during a query, and the token file is written later.
 func TestWatchUsesLaterToken(t *testing.T) {
 	dir := t.TempDir()
 	tokenFile, results := filepath.Join(dir, "token"), filepath.Join(dir, "results")
@@ -29,7 +30,7 @@ func TestWatchUsesLaterToken(t *testing.T) {
 		switch {
 		case r.URL.Path == "/v1/status/leader":
 			fmt.Fprint(w, `"10.0.0.1:8300"`)
-		case r.URL.Path == "/v1/acl/token/self" && queries.Load() == 0:
+		case r.URL.Path == "/v1/acl/token/self" && queries.Load() < 2: // ACLs are enabled during the second query
 			http.Error(w, wire.ErrACLDisabled.Error(), http.StatusUnauthorized)
 		case r.URL.Path == "/v1/acl/token/self":
 			write(fmt.Sprint("secret-", queries.Load()))
@@ -44,9 +45,11 @@ func TestWatchUsesLaterToken(t *testing.T) {
 	}))
 	defer agent.Close()
 	var output bytes.Buffer
-	handler := fmt.Sprintf(`cat >>%s; ! grep -q "query 3" %[1]s`, results)
+	handler := fmt.Sprintf(`cat >>%s; ! grep -q "query 4" %[1]s`, results)
 	Commands.Run([]string{"watch", "-http-addr=" + agent.URL, "-token-file=" + tokenFile, "-type=keyprefix", "-prefix=q", handler}, &output, &output)
-	if got, _ := os.ReadFile(results); !strings.Contains(string(got), "query 1 with []") || !strings.Contains(string(got), "query 3 with [secret-1]") {
-		t.Errorf("the handler got %s; output: %s", got, &output)
+	got, _ := os.ReadFile(results)
+	want := []string{"query 1 with []", "query 3 with [secret-2]", "query 4 with [secret-2]"}
+	if !slices.Equal(regexp.MustCompile(`query [^"]*`).FindAllString(string(got), -1), want) {
+		t.Errorf("the handler got %s, want %q; output: %s", got, want, &output)
 	}
 }

@@ -1,0 +1,79 @@
+package handler
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+	"github.com/hashicorp/consul/api/watch"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/messages/watchplan"
+)
+
+// tokenInterval is how often a watch without its token reads the file. A wait becomes an error after tokenAttempts.
+const tokenInterval, tokenAttempts = time.Second, 30
+
+// lacksACLs reports whether the cluster is known to need no token.
+func (r *run) lacksACLs(cfg *Config) bool {
+	client, err := cfg.Client("", "")
+	return err == nil && watchplan.LacksACLs(r.ctx, client)
+}
+
+// awaitToken waits until the watch has its token, or the run is stopped. Without the token, ACLs would silently filter the results.
+// While ACLs are disabled, it reports the token as missing instead of waiting.
+func (r *run) awaitToken(plan *watchplan.Plan, cfg *Config, log *zap.Logger) (token string, missing bool) {
+	for attempt := 0; ; attempt++ {
+		token, err := tokenOf(plan)
+		switch {
+		case err == nil, os.Getenv(api.HTTPTokenEnvName) != "":
+			return token, false
+		case r.lacksACLs(cfg):
+			return "", true
+		case attempt == 0:
+			r.named(log).Info("a watch is waiting for its token file", zap.Error(err))
+		case attempt == tokenAttempts:
+			r.named(log).Error("a watch cannot start without its token; write it to the file, or unset "+api.HTTPTokenFileEnvName, zap.Error(err))
+		}
+		if !wallclock.Pause(r.ctx, tokenInterval) {
+			return "", true
+		}
+	}
+}
+
+// tokenOf returns a watch's own token, or else the one in CONSUL_HTTP_TOKEN_FILE. The official client would ignore an empty file.
+func tokenOf(plan *watchplan.Plan) (string, error) {
+	path := os.Getenv(api.HTTPTokenFileEnvName)
+	if plan.Token != "" || path == "" {
+		return plan.Token, nil
+	}
+	token, err := textfile.ReadToken(path)
+	if err == nil && token == "" {
+		err = fmt.Errorf("the token file %s is empty", path)
+	}
+	return token, err
+}
+
+// stopWhenTokenMatters stops a plan that lacks its token once the token is written, or ACLs are enabled. The plan then discards the
+// result that they may have filtered.
+func stopWhenTokenMatters(ctx context.Context, plan *watchplan.Plan, client *api.Client) {
+	watcher := plan.Watcher
+	plan.Watcher = func(p *watch.Plan) (watch.BlockingParamVal, any, error) {
+		position, result, err := watcher(p)
+		if !watchplan.ACLsDisabled(ctx, client) {
+			p.Stop()
+		}
+		return position, result, err
+	}
+	go func() {
+		for wallclock.Pause(ctx, tokenInterval) {
+			if _, err := tokenOf(plan); err == nil {
+				plan.Stop()
+			}
+		}
+	}()
+}
