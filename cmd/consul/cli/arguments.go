@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"slices"
+	"strings"
 
 	hcli "github.com/hashicorp/cli"
 )
@@ -57,10 +58,19 @@ func (c *Base) asksForHelp(args []string) bool {
 // IsHelp reports whether an argument is spelled like a request for help.
 func IsHelp(arg string) bool { return slices.Contains([]string{"-h", "-help", "--help"}, arg) }
 
-// checkHelpAsValue rejects parsed flags in which -h became a value. After an empty shell variable, the command would otherwise run.
-func checkHelpAsValue(flags []string) error {
-	if i := slices.IndexFunc(flags, IsHelp); i > 0 {
-		return fmt.Errorf("%[1]s has no value before %[2]s; write %[1]s=%[2]s if that is the value", flags[i-1], flags[i])
+// checkFlagAsValue rejects parsed arguments in which a flag became the value of the flag before it. After an empty shell variable, the
+// command would otherwise run without that flag, which may be -dry-run or -h.
+func checkFlagAsValue(flags *flag.FlagSet, parsed []string) error {
+	for i := 0; i+1 < len(parsed); i++ {
+		f := flags.Lookup(strings.TrimLeft(parsed[i], "-"))
+		if f == nil || isBoolean(f.Value) {
+			continue
+		}
+		i++
+		next, _, _ := strings.Cut(parsed[i], "=") // the rest may be a secret
+		if IsHelp(next) || strings.HasPrefix(next, "-") && flags.Lookup(strings.TrimLeft(next, "-")) != nil {
+			return fmt.Errorf("-%[1]s has no value before %[2]s; check for an unset variable, or write -%[1]s=VALUE", f.Name, next)
+		}
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (c *echoCommand) Run(args []string) int {
 	return 0
 }
 
-func TestHelpFlagOnlyCountsAsAFlag(t *testing.T) {
+func TestFlagsAreToldFromValues(t *testing.T) {
 	t.Setenv("HOME", t.TempDir()) // where -autocomplete-install would write
 	echo := func(name string, flagsFirst bool) func(UI) Command {
 		return func(ui UI) Command {
@@ -44,9 +44,17 @@ func TestHelpFlagOnlyCountsAsAFlag(t *testing.T) {
 		{"lock a consul -autocomplete-install", `ran "" [a consul -autocomplete-install]`, 0},
 		{"lock -- df -h", `ran "" [df -h]`, 0},
 		{"kv get a -name=-h", `ran "-h" [a]`, 0},
+		{"kv get -name=-verbose -verbose -n -1 a", `ran "-verbose" [a]`, 0},
+		{"kv get -name name -verbose a", `ran "name" [a]`, 0},
+		{"kv get -name -other a", `ran "-other" [a]`, 0},
+		{"kv get -name - a", `ran "-" [a]`, 0},
+		{"lock a df -name -verbose", `ran "" [a df -name -verbose]`, 0},
 		{"kv get -- -h", `ran "" [-h]`, 0},
 
-		{"kv get a -name -h", "write -name=-h if that is the value", 1},
+		{"kv get a -name -h", "-name has no value before -h", 1},
+		{"kv get -name -verbose a", "-name has no value before -verbose; check for an unset variable, or write -name=VALUE", 1},
+		{"kv get a --name --n=3", "-name has no value before --n;", 1},
+		{"lock -verbose -name -n=3 a df", "-name has no value before -n;", 1},
 		{"lock -typo a df -h", "unknown flag -typo", 1},
 		{"-name=x lock a df -h", "Invalid flags before the subcommand", 1},
 		{"kv gte -name -h", `unknown command "gte"`, 1},

@@ -145,7 +145,7 @@ func (c *Base) split(args []string) (operands []string, err error) {
 			return nil, c.explainFlag(err)
 		}
 		rest := c.Flags.Args()
-		if err := checkHelpAsValue(args[:len(args)-len(rest)]); err != nil {
+		if err := checkFlagAsValue(c.Flags, args[:len(args)-len(rest)]); err != nil {
 			return nil, err
 		}
 		if c.isSpaced(args, rest) {

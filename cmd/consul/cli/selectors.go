@@ -40,6 +40,7 @@ var CommandSelectors = map[string]Selectors{
 	"operator raft transfer-leader": {Flags: []string{"id"}},
 	"services deregister":           {Flags: []string{"node"}},
 	"services register":             {Flags: []string{"id"}},
+	"snapshot save":                 {Operands: 1},
 	"watch":                         {Flags: []string{"filter", "name", "service", "state", "tag"}, Operands: 1},
 }
 

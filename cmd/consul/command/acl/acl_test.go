@@ -182,6 +182,7 @@ func TestACLErrors(t *testing.T) {
 		{"acl role create -name=a -templated-policy=builtin/servce", "Failed to create new role: " + unexpected +
 			"500 (templated policy with an invalid templated name: builtin/servce for this role); did you mean \"builtin/service\"?\n"},
 		{"acl token create -node-identity=n1", "Malformed -node-identity argument: \"n1\"\n"},
+		{"acl token create -service-identity=web:", "Malformed -service-identity argument: \"web:\"\n"},
 		{"acl token create -templated-policy-file=nofile", "Failed to read file: open nofile: no such file or directory\n"},
 		{"acl token read -self -expanded", "Cannot use both -expanded and -self. Instead, use -expanded and -accessor-id=<accessor id>.\n"},
 		{"acl token update -accessor-id=" + tokenID + " -role-id=a -append-role-name=b",

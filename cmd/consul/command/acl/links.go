@@ -184,7 +184,7 @@ func serviceIdentities(given []string) ([]*api.ACLServiceIdentity, error) {
 	var all []*api.ACLServiceIdentity
 	for _, text := range given {
 		name, datacenters, limited := strings.Cut(text, ":")
-		if name == "" || strings.Contains(datacenters, ":") {
+		if name == "" || strings.Contains(datacenters, ":") || limited && datacenters == "" {
 			return nil, fmt.Errorf("Malformed -service-identity argument: %q", text)
 		}
 		identity := &api.ACLServiceIdentity{ServiceName: name}
