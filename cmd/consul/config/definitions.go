@@ -178,9 +178,32 @@ func decodeDefinition[T any](d *decoder, n *node, path string) T {
 	from := settings{}
 	d.object(schema.section, n, path, from)
 	d.completeDefinition(from, path)
+	if _, isCheck := schema.defaults.(Check); isCheck {
+		d.rejectSecondTarget(schema.section, n, path)
+	}
 	v := schema.defaults.(T)
 	fill(&v, schema.fields, from)
 	return v
+}
+
+// checkTargets are the keys that say what a check tests.
+var checkTargets = []string{"http", "tcp", "udp", "grpc", "h2ping", "args", "script", "os_service", "alias_service"}
+
+// rejectSecondTarget rejects a check that has one of those keys with two values. Only one target would be tested.
+func (d *decoder) rejectSecondTarget(s *section, check *node, path string) {
+	list, _ := members(check)
+	first := map[*Key]*node{}
+	for _, m := range list {
+		e := s.find(m.name)
+		if e == nil || e.key == nil || !slices.Contains(checkTargets, e.key.Path) || m.value.value == nil || m.value.value == "" {
+			continue
+		}
+		if earlier := first[e.key]; earlier == nil {
+			first[e.key] = m.value
+		} else if !reflect.DeepEqual(earlier.plain(), m.value.plain()) {
+			d.bad(m.line, "%s has two different values for %s; define one check for each", path, m.name)
+		}
+	}
 }
 
 // definitionType is a type of definitions in files.

@@ -25,7 +25,7 @@ func parseJSON(data []byte) (*node, *Problem) {
 	if err == nil {
 		if rest := bytes.TrimLeft(data[r.offset:], " \t\r\n"); len(rest) > 0 {
 			r.moveTo(len(data) - len(rest))
-			err = errors.New("unexpected data after the end of the object")
+			err = errors.New("unexpected data after the end of the object" + jsonAdvice(rest))
 		}
 	}
 	if err != nil {

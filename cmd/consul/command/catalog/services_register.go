@@ -21,7 +21,7 @@ type servicesRegisterCommand struct {
 	cli.HTTPCommand
 	id, name, address, socket, kind string
 	port                            int
-	tags                            cli.List
+	tags, urls, targets             cli.List
 	meta, tagged                    cli.Pairs
 	check                           wire.CheckType
 }
@@ -63,8 +63,8 @@ $ consul services register -name=web -port=80 -check-http=http://localhost/healt
 	c.Flags.Var(&c.tags, "tag", "add a `TAG`; can be repeated")
 	c.Flags.Var(&c.meta, "meta", "add the metadata `KEY=VALUE`; can be repeated")
 	c.Flags.Var(&c.tagged, "tagged-address", "add a tagged address, as `TAG=ADDR:PORT`, such as wan=198.18.0.1:80; can be repeated")
-	c.Flags.StringVar(&c.check.HTTP, "check-http", "", "check that a GET request to `URL` gets a 2xx response")
-	c.Flags.StringVar(&c.check.TCP, "check-tcp", "", "check that `HOST:PORT` accepts connections")
+	c.Flags.Var(&c.urls, "check-http", "check that a GET request to `URL` gets a 2xx response")
+	c.Flags.Var(&c.targets, "check-tcp", "check that `HOST:PORT` accepts connections")
 	c.Flags.DurationVar(&c.check.TTL, "check-ttl", 0, "check that the service calls /v1/agent/check/pass/service:ID at least once per `DURATION`")
 	c.Flags.DurationVar(&c.check.Interval, "check-interval", 0, "`DURATION` between HTTP or TCP checks (default 10s)")
 	c.Flags.DurationVar(&c.check.Timeout, "check-timeout", 0, "`DURATION` after which an HTTP or TCP check fails (default 10s)")
@@ -176,7 +176,8 @@ func (c *servicesRegisterCommand) fromFlags(files []string) (*wire.ServiceDefini
 
 // checks returns the check that the flags define, if any.
 func (c *servicesRegisterCommand) checks() ([]*wire.CheckType, error) {
-	check, probes, ttl := c.check, c.given("check-http", "check-tcp"), c.given("check-ttl")
+	check, probes, ttl := c.check, len(c.urls)+len(c.targets), c.given("check-ttl")
+	check.HTTP, check.TCP = c.urls.String(), c.targets.String()
 	target, urlErr := url.Parse(check.HTTP)
 	address, _ := serviceAddress(check.TCP) // an invalid address has no port
 	switch {

@@ -16,6 +16,7 @@ func TestRegisterRejectsInvalidChecks(t *testing.T) {
 		"-name=a -check-ttl=0s":                           "above 0",
 		"-name=a -check-tcp=localhost:1 -check-timeout=0": "above 0",
 		"-name=a -check-tcp=localhost:1 -check-ttl=1s":    "only one",
+		"-name=a -check-tcp=a:1 -check-tcp=a:2":           "only one",
 		"-name=a -check-ttl=1s -check-interval=1s":        "need -check-http or -check-tcp",
 		"-check-ttl=1s web.hcl":                           "define the check in the file",
 	} {
