@@ -2,21 +2,20 @@ package watchplan
 
 import (
 	"context"
+	"errors"
+	"net/url"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// LacksACLs reports whether an agent that has a leader says that ACLs are disabled, so that a watch needs no token. Without a leader, a
-// client agent may not have inherited the setting yet.
-func LacksACLs(ctx context.Context, agent *api.Client) bool {
-	leader, _ := agent.Status().LeaderWithQueryOptions(new(api.QueryOptions).WithContext(ctx))
-	return leader != "" && ACLsDisabled(ctx, agent)
-}
-
-// ACLsDisabled reports whether an agent says that ACLs are disabled.
-func ACLsDisabled(ctx context.Context, agent *api.Client) bool {
+// ACLsDisabled reports whether an agent says that ACLs are disabled, so that a watch needs no token. Call it after each response: a
+// client agent inherits the setting when it reaches a server. It returns an error only if the agent is unreachable.
+func ACLsDisabled(ctx context.Context, agent *api.Client) (bool, error) {
 	_, _, err := agent.ACL().TokenReadSelf(new(api.QueryOptions).WithContext(ctx))
-	return wire.Matches(err, wire.ErrACLDisabled)
+	if unreachable, ok := errors.AsType[*url.Error](err); ok {
+		return false, unreachable.Err
+	}
+	return wire.Matches(err, wire.ErrACLDisabled), nil
 }

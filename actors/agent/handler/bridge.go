@@ -116,7 +116,7 @@ func (r *run) query(client *api.Client, cfg *Config, deliver watch.HandlerFunc, 
 		plan.Stop()
 	}()
 	if tokenMissing {
-		stopWhenTokenMatters(ctx, plan, client)
+		r.stopWhenTokenMatters(ctx, plan, cfg)
 	}
 	err = plan.RunWithClientAndHclog(client, queryLog{cfg.Library, r})
 	return len(due) > 0, err

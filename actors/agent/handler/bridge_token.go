@@ -18,10 +18,14 @@ import (
 // tokenInterval is how often a watch without its token reads the file. A wait becomes an error after tokenAttempts.
 const tokenInterval, tokenAttempts = time.Second, 30
 
-// lacksACLs reports whether the cluster is known to need no token.
+// lacksACLs reports whether the agent is known to need no token.
 func (r *run) lacksACLs(cfg *Config) bool {
 	client, err := cfg.Client("", "")
-	return err == nil && watchplan.LacksACLs(r.ctx, client)
+	if err != nil {
+		return false
+	}
+	disabled, _ := watchplan.ACLsDisabled(r.ctx, client) // the listener may be restarting
+	return disabled
 }
 
 // awaitToken waits until the watch has its token, or the run is stopped. Without the token, ACLs would silently filter the results.
@@ -60,11 +64,11 @@ func tokenOf(plan *watchplan.Plan) (string, error) {
 
 // stopWhenTokenMatters stops a plan that lacks its token once the token is written, or ACLs are enabled. The plan then discards the
 // result that they may have filtered.
-func stopWhenTokenMatters(ctx context.Context, plan *watchplan.Plan, client *api.Client) {
+func (r *run) stopWhenTokenMatters(ctx context.Context, plan *watchplan.Plan, cfg *Config) {
 	watcher := plan.Watcher
 	plan.Watcher = func(p *watch.Plan) (watch.BlockingParamVal, any, error) {
 		position, result, err := watcher(p)
-		if !watchplan.ACLsDisabled(ctx, client) {
+		if !r.lacksACLs(cfg) {
 			p.Stop()
 		}
 		return position, result, err

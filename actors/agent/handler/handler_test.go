@@ -54,7 +54,6 @@ func newAgent(t *testing.T) *agent {
 	a := &agent{value: "one", index: 7, changed: make(chan struct{}), received: make(chan string, 10)}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/v1/kv/k", a.get)
-	mux.HandleFunc("/v1/status/leader", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `"127.0.0.1:8300"`) })
 	mux.HandleFunc("/v1/acl/token/self", func(w http.ResponseWriter, _ *http.Request) {
 		if a.aclsDisabled.Load() {
 			http.Error(w, "ACL support disabled", http.StatusUnauthorized)

@@ -22,7 +22,7 @@ func TestMistaken(t *testing.T) {
 		},
 		[]string{
 			`{"Service":"web","ContentHash":"1","Datacenter":"dc1"}`, `{"ServiceWeights":{"Passing":1}}`, `{"Future":{"A":[1]}}`, `{"Cheks":null}`,
-			`{"Check":{"Id":"a","ServiceID":"web"}}`, `{"enabletagoverride":true,"tagged_addresses":{}}`,
+			`{"Check":null,"check":{"TTL":"1s"}}`, `{"Check":{"Id":"a","ServiceID":"web"}}`, `{"enabletagoverride":true,"tagged_addresses":{}}`,
 			`{"Proxy":{"Upstreams":[{"DestinationNamespace":"default"}]}}`, `{"Check":{"TTL":"1s","Future":1}}`, `{"Check":{"Future":null}}`,
 		},
 	}, {

@@ -111,7 +111,9 @@ func unknownInStruct(in *jsonCursor, t reflect.Type) (found []*Field) {
 			if seen&(1<<i) != 0 {
 				found = append(found, &Field{Name: string(key), repeated: true})
 			}
-			seen |= 1 << i
+			if in.peek() != 'n' { // null
+				seen |= 1 << i
+			}
 		}
 		empty = empty && (!ok || in.peek() == 'n') // null
 		switch {

@@ -62,17 +62,26 @@ func IsHelp(arg string) bool { return slices.Contains([]string{"-h", "-help", "-
 // command would otherwise run without that flag, which may be -dry-run or -h.
 func checkFlagAsValue(flags *flag.FlagSet, parsed []string) error {
 	for i := 0; i+1 < len(parsed); i++ {
-		f := flags.Lookup(strings.TrimLeft(parsed[i], "-"))
+		f := lookup(flags, parsed[i])
 		if f == nil || isBoolean(f.Value) {
 			continue
 		}
 		i++
 		next, _, _ := strings.Cut(parsed[i], "=") // the rest may be a secret
-		if IsHelp(next) || strings.HasPrefix(next, "-") && flags.Lookup(strings.TrimLeft(next, "-")) != nil {
+		if IsHelp(next) || lookup(flags, next) != nil {
 			return fmt.Errorf("-%[1]s has no value before %[2]s; check for an unset variable, or write -%[1]s=VALUE", f.Name, next)
 		}
 	}
 	return nil
+}
+
+// lookup returns the flag that an argument names with one or two dashes, or nil.
+func lookup(flags *flag.FlagSet, arg string) *flag.Flag {
+	name, dashed := strings.CutPrefix(arg, "-")
+	if !dashed {
+		return nil
+	}
+	return flags.Lookup(strings.TrimPrefix(name, "-"))
 }
 
 func isBoolean(v flag.Value) bool {

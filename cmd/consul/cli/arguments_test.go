@@ -47,6 +47,7 @@ func TestFlagsAreToldFromValues(t *testing.T) {
 		{"kv get -name=-verbose -verbose -n -1 a", `ran "-verbose" [a]`, 0},
 		{"kv get -name name -verbose a", `ran "name" [a]`, 0},
 		{"kv get -name -other a", `ran "-other" [a]`, 0},
+		{"kv get -name ---verbose a", `ran "---verbose" [a]`, 0},
 		{"kv get -name - a", `ran "-" [a]`, 0},
 		{"lock a df -name -verbose", `ran "" [a df -name -verbose]`, 0},
 		{"kv get -- -h", `ran "" [-h]`, 0},

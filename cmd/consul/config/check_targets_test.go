@@ -12,6 +12,7 @@ func TestCheckHasOneTarget(t *testing.T) {
 		`http = "http://a", HTTP = "http://b"`:        true,
 		`args = ["a"], script_args = ["b"]`:           true,
 		`tcp = "a:1", tcp = "a:1"`:                    false,
+		`args = ["a"], script_args = []`:              false,
 		`tcp = "", tcp = "a:1"`:                       false,
 		`tcp = "a:1", timeout = "1s", timeout = "2s"`: false,
 	} {

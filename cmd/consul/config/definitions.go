@@ -195,7 +195,7 @@ func (d *decoder) rejectSecondTarget(s *section, check *node, path string) {
 	first := map[*Key]*node{}
 	for _, m := range list {
 		e := s.find(m.name)
-		if e == nil || e.key == nil || !slices.Contains(checkTargets, e.key.Path) || m.value.value == nil || m.value.value == "" {
+		if e == nil || e.key == nil || !slices.Contains(checkTargets, e.key.Path) || m.value.isBlank() {
 			continue
 		}
 		if earlier := first[e.key]; earlier == nil {
@@ -204,6 +204,11 @@ func (d *decoder) rejectSecondTarget(s *section, check *node, path string) {
 			d.bad(m.line, "%s has two different values for %s; define one check for each", path, m.name)
 		}
 	}
+}
+
+func (n *node) isBlank() bool {
+	items, isList := n.value.([]*node)
+	return n.value == nil || n.value == "" || isList && len(items) == 0
 }
 
 // definitionType is a type of definitions in files.

@@ -53,3 +53,30 @@ func TestWatchUsesLaterToken(t *testing.T) {
 		t.Errorf("the handler got %s, want %q; output: %s", got, want, &output)
 	}
 }
+
+// An empty token file delays nothing while ACLs are disabled, even in an outage.
+func TestWatchWithoutACLsDoesNotWait(t *testing.T) {
+	tokenFile := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(tokenFile, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/v1/status/leader":
+			fmt.Fprint(w, `""`)
+		case "/v1/acl/token/self":
+			http.Error(w, wire.ErrACLDisabled.Error(), http.StatusUnauthorized)
+		default:
+			w.Header().Set("X-Consul-Index", "1")
+			fmt.Fprint(w, `[{"Key":"a"}]`)
+		}
+	}))
+	for _, want := range []string{"Error executing handler", "Error querying Consul agent"} { // the agent then stops
+		var output bytes.Buffer
+		status := Commands.Run([]string{"watch", "-http-addr=" + agent.URL, "-token-file=" + tokenFile, "-stale", "-type=key", "-key=a", "false"}, &output, &output)
+		if got := output.Bytes(); status != 1 || !bytes.Contains(got, []byte(want)) || bytes.Contains(got, []byte("Waiting")) {
+			t.Errorf("exit status %d, want 1 and %q: %s", status, want, got)
+		}
+		agent.Close()
+	}
+}

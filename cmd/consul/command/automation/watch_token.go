@@ -32,45 +32,52 @@ type tokenTransport struct {
 	path      string
 	ui        cli.UI
 
-	token        string
-	aclsDisabled bool
-	warned       string
+	token  string
+	warned string
 }
 
-// RoundTrip implements http.RoundTripper. ACLs can be enabled while a query blocks, so it checks them again after the response.
+// RoundTrip implements http.RoundTripper. ACLs can be enabled while a query blocks, so it checks them after the response.
 func (t *tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	ctx := r.Context()
-	for {
+	for t.readToken(); t.token == ""; {
+		resp, err := t.next.RoundTrip(r)
+		if err != nil {
+			return nil, err
+		}
+		if disabled, _ := watchplan.ACLsDisabled(ctx, t.anonymous); disabled { // await reports the error
+			return resp, nil
+		}
+		resp.Body.Close()
 		if err := t.await(ctx); err != nil {
 			return nil, err
 		}
-		if t.token != "" {
-			r = r.Clone(ctx)
-			r.Header.Set("X-Consul-Token", t.token)
-			return t.next.RoundTrip(r)
-		}
-		resp, err := t.next.RoundTrip(r)
-		if t.aclsDisabled = err == nil && watchplan.ACLsDisabled(ctx, t.anonymous); t.aclsDisabled || err != nil {
-			return resp, err
-		}
-		resp.Body.Close()
 	}
+	r = r.Clone(ctx)
+	r.Header.Set("X-Consul-Token", t.token)
+	return t.next.RoundTrip(r)
 }
 
-// await waits until there is a token, or ACLs are known to be disabled.
+// readToken reads the file unless the token is known, and returns a message that says why it is still missing.
+func (t *tokenTransport) readToken() (waiting string) {
+	var err error
+	if t.token == "" {
+		t.token, err = textfile.ReadToken(t.path)
+	}
+	if err != nil {
+		return "Waiting for a token: " + err.Error()
+	}
+	return "Waiting for a token in the empty file " + t.path
+}
+
+// await waits until there is a token, ACLs are disabled, or the agent is unreachable.
 func (t *tokenTransport) await(ctx context.Context) error {
-	for t.token == "" {
-		var err error
-		if t.token, err = textfile.ReadToken(t.path); t.token != "" || t.aclsDisabled || watchplan.LacksACLs(ctx, t.anonymous) {
-			break
+	for waiting := t.readToken(); t.token == ""; waiting = t.readToken() {
+		if disabled, err := watchplan.ACLsDisabled(ctx, t.anonymous); disabled || err != nil {
+			return err
 		}
-		text := "Waiting for a token in the empty file " + t.path
-		if err != nil {
-			text = "Waiting for a token: " + err.Error()
-		}
-		if text != t.warned {
-			t.ui.Warn(text)
-			t.warned = text
+		if waiting != t.warned {
+			t.ui.Warn(waiting)
+			t.warned = waiting
 		}
 		if !wallclock.Pause(ctx, time.Second) {
 			return context.Cause(ctx)

@@ -182,7 +182,7 @@ func (c *servicesRegisterCommand) checks() ([]*wire.CheckType, error) {
 	address, _ := serviceAddress(check.TCP) // an invalid address has no port
 	switch {
 	case probes+ttl > 1:
-		return nil, errors.New("takes only one of -check-http, -check-tcp and -check-ttl; use a file for several checks")
+		return nil, errors.New("takes only one of -check-http, -check-tcp and -check-ttl, and only once; use a file for several checks")
 	case probes == 0 && c.given("check-interval", "check-timeout") > 0:
 		return nil, errors.New("-check-interval and -check-timeout need -check-http or -check-tcp")
 	case ttl > 0 && check.TTL <= 0, c.given("check-interval") > 0 && check.Interval <= 0, c.given("check-timeout") > 0 && check.Timeout <= 0:
