@@ -189,8 +189,9 @@ func (a *inheritActor) poll(ctx actor.Context) {
 
 // update publishes the settings that follow from the servers' policies, and saves the policies if they have changed.
 func (a *inheritActor) update(ctx actor.Context) (changed bool) {
-	next := combine(a.known, serversOf(a.cfg.LAN.Load(), a.cfg.Advertised, a.responses))
-	a.cfg.Current.Publish(a.cfg.Configured.Inherit(a.cfg.Inherited, next))
+	servers := serversOf(a.cfg.LAN.Load(), a.cfg.Advertised, a.responses)
+	next := combine(a.known, servers)
+	a.cfg.Current.Publish(settingsOf(a.cfg.Configured, a.cfg.Inherited, next, len(servers) > 0))
 	if next == a.known {
 		return false
 	}

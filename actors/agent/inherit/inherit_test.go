@@ -46,6 +46,26 @@ func TestCombine(t *testing.T) {
 	}
 }
 
+func TestACLsAreEnabledBeforeTheirPolicyIsKnown(t *testing.T) {
+	both := defaults.Inherited{ACLs: true, ACLPolicy: true}
+	for name, tt := range map[string]struct {
+		inherited  defaults.Inherited
+		policy     defaults.Policy
+		hasServers bool
+		want       defaults.Settings
+	}{
+		"a server has not responded": {both, defaults.Unknown, true, defaults.Settings{ACLs: true, DenyRequests: true, ACLPending: true}},
+		"it allows":                  {both, defaults.Allow, true, defaults.Settings{ACLs: true}},
+		"it has no ACLs":             {both, defaults.Off, true, defaults.Settings{}},
+		"no server yet":              {both, defaults.Unknown, false, defaults.Settings{}},
+		"explicitly disabled":        {defaults.Inherited{ACLPolicy: true}, defaults.Unknown, true, defaults.Settings{}},
+	} {
+		if got := settingsOf(defaults.Settings{}, tt.inherited, defaults.Servers{ACL: tt.policy}, tt.hasServers); got != tt.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, tt.want)
+		}
+	}
+}
+
 func TestDamagedFileIsAnError(t *testing.T) {
 	dir := t.TempDir()
 	for _, text := range []string{"", "{", `{"ACL": "maybe"}`} {

@@ -53,6 +53,14 @@ func combine(last defaults.Servers, servers []server) (all defaults.Servers) {
 	return complete(all, last)
 }
 
+// settingsOf returns the settings to enforce. A server without ACLs says so in its tags, so servers with an unknown policy have them.
+func settingsOf(configured defaults.Settings, inherited defaults.Inherited, policies defaults.Servers, hasServers bool) defaults.Settings {
+	if inherited.ACLs && hasServers && policies.ACL == defaults.Unknown {
+		configured.ACLs, inherited.ACLs = true, false
+	}
+	return configured.Inherit(inherited, policies)
+}
+
 // hasIntentionSetting reports whether a version of Consul has default_intention_policy.
 func hasIntentionSetting(version string) bool {
 	var major, minor int
