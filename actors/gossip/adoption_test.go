@@ -399,3 +399,19 @@ func TestPingAll(t *testing.T) {
 		wantPool(t, agents[1], "", "m1")
 	})
 }
+
+// A client agent's machine becomes a server before the pool notices a failure. It responds to the probes for the client agent.
+func TestClientIsReplacedByAServer(t *testing.T) {
+	for cluster, want := range map[string]string{"A": "a c x", "B": "a c"} {
+		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+			a := start(t, serverOn(at[0], "a", "A"))
+			c, x := start(t, configOn(at[1], "c", "node", at[0])), start(t, configOn(at[2], "x", "node", at[0]))
+			time.Sleep(time.Minute)
+			x.kill(t)
+			restartOn(t, at[2], serverOn(at[2], "x", cluster))
+			time.Sleep(3 * time.Minute)
+			wantPool(t, a, "A", want)
+			wantPool(t, c, "A", want)
+		})
+	}
+}

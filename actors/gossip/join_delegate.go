@@ -162,14 +162,20 @@ func (d *joinDelegate) NotifyAlive(n *memberlist.Node) error {
 		return err
 	}
 	known := d.holders.Load()
+	holder, live := known.names[m.Name]
+	replaces := live && sameAddress(holder, m)
 	if !known.excludes(m, d.adopted.Load().extend(known.own())) && !known.isUnexpected(m, d.listed.Load()) {
-		return d.admit(nil, n)
+		err := d.admit(nil, n)
+		if replaces && !isServer(holder) && isForeign(err) { // a client agent's machine is now another cluster's server
+			d.moved.Store(new(holder))
+		}
+		return err
 	}
 	if isServer(m) {
 		d.rival.Store(new(m.Name))
 	}
-	if holder, live := known.names[m.Name]; live && sameAddress(holder, m) {
-		d.moved.Store(&holder)
+	if replaces {
+		d.moved.Store(new(holder))
 	}
 	return errExcluded
 }
