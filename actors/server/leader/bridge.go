@@ -44,6 +44,7 @@ func establish(term *leading.Term, cfg Config) (awaitsRestore bool, err error) {
 // writer writes changes to the catalog. It blocks, so it runs on its own goroutine.
 type writer struct {
 	log        *zap.Logger
+	lan        *messages.Published[messages.PoolView]
 	register   func(context.Context, *wire.RegisterRequest) error
 	deregister func(context.Context, *wire.DeregisterRequest) error
 	setCheck   func(context.Context, *wire.HealthCheck) error
@@ -54,6 +55,9 @@ type writer struct {
 func (w writer) write(ctx context.Context, changes []*change) error {
 	var failed error
 	for _, c := range changes {
+		if c.failed != "" && w.isAlive(c.failed) { // it has returned during the confirmation or the earlier writes
+			continue
+		}
 		w.log.Info(c.logLine, logFields(c)...)
 		if err := w.writeOne(ctx, c); err != nil {
 			failed = errors.Join(failed, err)
@@ -63,6 +67,15 @@ func (w writer) write(ctx context.Context, changes []*change) error {
 		}
 	}
 	return failed
+}
+
+func (w writer) isAlive(name string) bool {
+	pool := w.lan.Load()
+	if pool == nil {
+		return false
+	}
+	m, known := pool.Member(name)
+	return known && m.Status == messages.MemberAlive
 }
 
 // logFields returns the node, service and check that a change is about.

@@ -42,7 +42,7 @@ func (a *leaderActor) reconcile() {
 	a.leadership.busy = true
 	a.pending = a.pending || slices.ContainsFunc(changes, func(c *change) bool { return c.partial })
 	l := a.leadership
-	w := writer{log: a.log, register: a.cfg.Register, deregister: a.cfg.Deregister, setCheck: a.cfg.SetCheck}
+	w := writer{log: a.log, lan: a.cfg.LAN, register: a.cfg.Register, deregister: a.cfg.Deregister, setCheck: a.cfg.SetCheck}
 	go func() {
 		confirmed, disputed := confirmFailures(l.Context(), a.cfg, changes)
 		a.self.Tell(&written{l, disputed, w.write(l.Context(), confirmed)})

@@ -3,10 +3,13 @@ package leader
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -73,5 +76,27 @@ func TestLeaveOfAServerThatReplicates(t *testing.T) {
 		if len(confirmed) != want || len(disputed) != 1-want {
 			t.Errorf("%s: %d changes confirmed, %v disputed", id, len(confirmed), disputed)
 		}
+	}
+}
+
+// The member b refutes its failure while a's is being written.
+func TestReturnedMemberIsNotMarkedAsFailed(t *testing.T) {
+	pool := func(b messages.MemberStatus) *messages.PoolView {
+		return &messages.PoolView{Members: []messages.Member{client("a", messages.MemberFailed), client("b", b), client("c", messages.MemberFailed)}}
+	}
+	var marked []string
+	w := writer{log: zap.NewNop(), lan: new(messages.Published[messages.PoolView])}
+	w.lan.Publish(pool(messages.MemberFailed))
+	w.setCheck = func(_ context.Context, check *wire.HealthCheck) error {
+		marked = append(marked, check.Node)
+		w.lan.Publish(pool(messages.MemberAlive))
+		return nil
+	}
+	var changes []*change
+	for _, m := range w.lan.Load().Members {
+		changes = append(changes, reconciler{}.failed(m, catalogNode{node: &wire.Node{Node: m.Name}}))
+	}
+	if err := w.write(t.Context(), changes); err != nil || !slices.Equal(marked, []string{"a", "c"}) {
+		t.Errorf("marked %q as failed, want a and c; error: %v", marked, err)
 	}
 }
