@@ -66,6 +66,9 @@ func TestLimits(t *testing.T) {
 		"checks of a service of this agent": func(n int) error {
 			return send("PUT", "/v1/agent/service/register", `{"Name":"web","Checks":[`+list(n, `{"TTL":"1h"}`)+`]}`)
 		},
+		"unknown fields with a value in a registration or a session": func(n int) error {
+			return send("PUT", "/v1/agent/service/register", `{"Name":"web",`+list(n, `"Future":1`)+`}`)
+		},
 		"metadata pairs of a service": func(n int) error {
 			pairs := make([]string, n)
 			for i := range pairs {
