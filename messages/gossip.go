@@ -186,6 +186,10 @@ type PoolView struct {
 	// does not count. It blocks for up to probe_timeout. The field is nil in a view that was not published by a gossip actor.
 	Ping func(Member) bool
 
+	// Listens reports whether a member's address accepts a TCP connection, which its kernel does even for an agent that gets no CPU
+	// time. It blocks and is nil like Ping.
+	Listens func(Member) bool
+
 	// PingAll reports at which addresses any agent with this pool's key responds to one of several UDP pings. ReadPool returns the members
 	// that the agent at an address lists, without announcing this one. Both block, and are nil like Ping.
 	PingAll  func([]netip.AddrPort) []bool
@@ -211,10 +215,22 @@ const pingTimeout = 200 * time.Millisecond
 
 // Reach returns which of the named members respond to a ping, whatever their status. It omits this agent, and blocks for up to 200 ms.
 // v may be nil.
-func (v *PoolView) Reach(names []string) (reached []string) {
+func (v *PoolView) Reach(names []string) []string {
 	if v == nil || v.Ping == nil {
 		return nil
 	}
+	return v.passing(names, v.Ping)
+}
+
+// Listening is like Reach, for the members that accept a connection.
+func (v *PoolView) Listening(names []string) []string {
+	if v == nil || v.Listens == nil {
+		return nil
+	}
+	return v.passing(names, v.Listens)
+}
+
+func (v *PoolView) passing(names []string, test func(Member) bool) (reached []string) {
 	responses, pending := make(chan string, len(names)), 0
 	for _, name := range names {
 		m, known := v.Member(name)
@@ -223,7 +239,7 @@ func (v *PoolView) Reach(names []string) (reached []string) {
 		}
 		pending++
 		go func() {
-			if v.Ping(m) {
+			if test(m) {
 				responses <- name
 			}
 		}()

@@ -73,6 +73,7 @@ func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
 		Stats:      stats,
 		Coordinate: func(name string) *coordinate.Coordinate { return coordinateOf(s, a.cfg.NodeName, name) },
 		Ping:       lib.pingOwn,
+		Listens:    func(m messages.Member) bool { return lib.dial(m) == nil },
 		PingAll:    lib.pingAll,
 		ReadPool:   func(at netip.AddrPort) ([]messages.Member, error) { return lib.readPool(at.String()) },
 		EncryptKey: func() string {

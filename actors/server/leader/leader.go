@@ -183,6 +183,7 @@ type leadership struct {
 
 	missing    *missingNodes
 	renames    renames
+	failedAt   failureTimes
 	tombstones tombstoneAges
 	retryTimer *time.Timer // nil before the first failure to establish leadership
 	sweepTimer *time.Timer // nil before the first sweep

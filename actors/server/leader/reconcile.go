@@ -34,6 +34,8 @@ func (a *leaderActor) reconcile() {
 	rejoins, grace := a.rejoinsFor(), a.restoreGrace()
 	changes := a.changes(rejoins > 0, grace > 0)
 	a.pending = rejoins > 0 || grace > 0 // the missing nodes are still to be compared
+	var recent []string
+	a.leadership.failedAt, recent = a.leadership.failedAt.update(changes, time.Now())
 	if len(changes) == 0 {
 		a.cfg.Conditions.Attempted(a.leadership.Context(), reconcileJob, nil)
 		a.arm(min(cmp.Or(rejoins, grace, reconcileInterval), a.recordDisputes(nil)))
@@ -44,7 +46,7 @@ func (a *leaderActor) reconcile() {
 	l := a.leadership
 	w := writer{log: a.log, lan: a.cfg.LAN, register: a.cfg.Register, deregister: a.cfg.Deregister, setCheck: a.cfg.SetCheck}
 	go func() {
-		confirmed, disputed := confirmFailures(l.Context(), a.cfg, changes)
+		confirmed, disputed := confirmFailures(l.Context(), a.cfg, changes, recent)
 		a.self.Tell(&written{l, disputed, w.write(l.Context(), confirmed)})
 	}()
 }

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -14,7 +15,8 @@ import (
 
 // Marking a node as failed removes its services from DNS and destroys its sessions, and gossip can be wrong: servers that are cut off
 // see healthy members fail, even if they are the majority. So the leader asks the other voters over RPC. A node is spared if any of
-// them reaches it with a ping, or if half of them see it alive, which also holds where UDP is blocked.
+// them reaches it with a ping, or if half of them see it alive, which also holds where UDP is blocked. An overloaded agent
+// misses pings and refutes late, so a node whose port still accepts connections gets more time.
 
 const (
 	// witnessTimeout is how long the leader waits for those voters.
@@ -23,10 +25,30 @@ const (
 	// servers within a few gossip intervals. The delay then doubles up to retryInterval.
 	disputeRetry  = 50 * time.Millisecond
 	quickDisputes = 4
+	// overloadTime is how long a node is spared only because its port accepts connections.
+	overloadTime = 3 * time.Second
 )
 
+// failureTimes holds when this leader first saw each failure that it has not written yet.
+type failureTimes map[string]time.Time
+
+// update returns the times of the failures among changes, and the nodes that have failed within overloadTime.
+func (old failureTimes) update(changes []*change, now time.Time) (times failureTimes, recent []string) {
+	times = failureTimes{}
+	for _, c := range changes {
+		if c.failed == "" {
+			continue
+		}
+		times[c.failed] = cmp.Or(old[c.failed], now)
+		if now.Sub(times[c.failed]) < overloadTime {
+			recent = append(recent, c.failed)
+		}
+	}
+	return times, recent
+}
+
 // confirmFailures returns the changes without those that rest on an unconfirmed failure, and the nodes that it has spared. It blocks.
-func confirmFailures(ctx context.Context, cfg Config, changes []*change) (confirmed []*change, disputed []string) {
+func confirmFailures(ctx context.Context, cfg Config, changes []*change, recent []string) (confirmed []*change, disputed []string) {
 	var nodes []string
 	for _, c := range changes {
 		if c.failed != "" {
@@ -35,7 +57,7 @@ func confirmFailures(ctx context.Context, cfg Config, changes []*change) (confir
 	}
 	var votes *failureVotes
 	if len(nodes) > 0 && cfg.AliveMembers != nil {
-		votes = pollVoters(ctx, cfg, nodes)
+		votes = pollVoters(ctx, cfg, nodes, recent)
 	}
 	for _, c := range changes {
 		switch {
@@ -57,7 +79,7 @@ func replicates(status *messages.RaftStatus, id string) bool {
 }
 
 // pollVoters collects the voters' views of some members. It does not wait for a voter that Raft does not reach.
-func pollVoters(ctx context.Context, cfg Config, names []string) *failureVotes {
+func pollVoters(ctx context.Context, cfg Config, names, recent []string) *failureVotes {
 	status := cfg.Status.Load()
 	others := slices.DeleteFunc(status.Peers(), func(p messages.RaftServer) bool {
 		return !p.Voter || p.ID == status.LeaderID || status.SilenceOf(p.ID) > 0
@@ -71,7 +93,9 @@ func pollVoters(ctx context.Context, cfg Config, names []string) *failureVotes {
 			views <- view
 		}()
 	}
-	reached := cfg.LAN.Load().Reach(names)
+	listening := make(chan []string, 1)
+	go func() { listening <- cfg.LAN.Load().Listening(recent) }()
+	reached := slices.Concat(cfg.LAN.Load().Reach(names), <-listening)
 	own := cfg.LAN.Load().AliveAmong(names)
 	own.Reached = reached
 	own.Isolated = own.Isolated && len(others) > 0 // a single server may really be the last member

@@ -22,6 +22,8 @@ func TestConfirmFailures(t *testing.T) {
 		name                  string
 		voters                views // besides the leader; nil does not respond
 		alone, pongs, confirm bool
+		listens               bool
+		age                   time.Duration // of the failure
 	}{
 		{name: "all_agree", voters: views{failed, failed}, confirm: true},
 		{name: "one_voter_is_down", voters: views{nil, failed}, confirm: true},
@@ -29,6 +31,8 @@ func TestConfirmFailures(t *testing.T) {
 		{name: "voters_lack_the_method", voters: views{nil, nil}, confirm: true},
 		{name: "single_server", alone: true, confirm: true},
 		{name: "real_failure_under_an_isolated_leader", voters: views{failed, failed}, alone: true, confirm: true},
+		{name: "overloaded", voters: views{failed, failed}, listens: true, age: 2900 * time.Millisecond},
+		{name: "frozen", voters: views{failed, failed}, listens: true, age: 3 * time.Second, confirm: true},
 		{name: "false_rumor", voters: views{failed, failed}, pongs: true},
 		{name: "only_the_leader_sees_it", voters: views{alive, alive}},
 		{name: "the_majority_is_cut_off", voters: views{failed, {Names: []string{"n"}, Reached: []string{"n"}}}},
@@ -42,7 +46,8 @@ func TestConfirmFailures(t *testing.T) {
 			if !tc.alone {
 				members = append(members, server("s2", messages.MemberAlive))
 			}
-			cfg.LAN.Publish(&messages.PoolView{Local: "s1", Members: members, Ping: func(messages.Member) bool { return tc.pongs }})
+			cfg.LAN.Publish(&messages.PoolView{Local: "s1", Members: members,
+				Ping: func(messages.Member) bool { return tc.pongs }, Listens: func(messages.Member) bool { return tc.listens }})
 			peers, byAddress := []messages.RaftServer{{ID: "s1", Voter: true}}, map[string]*wire.AliveMembers{}
 			for i, view := range tc.voters {
 				peers = append(peers, messages.RaftServer{Address: strconv.Itoa(i), Voter: true})
@@ -57,11 +62,23 @@ func TestConfirmFailures(t *testing.T) {
 				return byAddress[address], nil
 			}
 			join, failure := &change{}, reconciler{}.failed(members[0], catalogNode{node: &wire.Node{Node: "n"}})
-			confirmed, disputed := confirmFailures(t.Context(), cfg, []*change{join, failure})
+			changes := []*change{join, failure}
+			times, _ := failureTimes{}.update(changes, time.Now())
+			_, recent := times.update(changes, time.Now().Add(tc.age))
+			confirmed, disputed := confirmFailures(t.Context(), cfg, changes, recent)
 			if confirmed[0] != join || (len(confirmed) == 2) != tc.confirm || len(confirmed)+len(disputed) != 2 {
 				t.Errorf("%s: %d changes confirmed, %v disputed", tc.name, len(confirmed), disputed)
 			}
 		})
+	}
+}
+
+func TestSecondFailureHasItsOwnTime(t *testing.T) {
+	failure, now := []*change{{failed: "n"}}, time.Now()
+	times, _ := failureTimes{}.update(failure, now)
+	times, _ = times.update(nil, now.Add(time.Second))
+	if _, recent := times.update(failure, now.Add(time.Minute)); !slices.Equal(recent, []string{"n"}) {
+		t.Errorf("the recent failures are %q", recent)
 	}
 }
 
@@ -72,7 +89,7 @@ func TestLeaveOfAServerThatReplicates(t *testing.T) {
 		Silence: func(id string) time.Duration { return map[string]time.Duration{"silent": time.Second}[id] },
 	})
 	for id, want := range map[string]int{"responds": 0, "silent": 1, "removed": 1} {
-		confirmed, disputed := confirmFailures(t.Context(), cfg, []*change{{deregister: &wire.DeregisterRequest{Node: id}, leftID: id}})
+		confirmed, disputed := confirmFailures(t.Context(), cfg, []*change{{deregister: &wire.DeregisterRequest{Node: id}, leftID: id}}, nil)
 		if len(confirmed) != want || len(disputed) != 1-want {
 			t.Errorf("%s: %d changes confirmed, %v disputed", id, len(confirmed), disputed)
 		}
