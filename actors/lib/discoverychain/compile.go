@@ -47,6 +47,25 @@ func Check(entries Entries, service string) (*Outline, error) {
 	return o, nil
 }
 
+// CheckIngress returns an error if a service behind an ingress gateway does not have the
+// protocol of the listener. A TCP listener may lead to a service that has become HTTP, if
+// its chain has no router and no splitter; strict forbids that.
+func CheckIngress(e *api.IngressGatewayConfigEntry, chains map[string]*Outline, strict bool) error {
+	for _, listener := range e.Listeners {
+		protocol := cmp.Or(listener.Protocol, "tcp") // old entries may lack it
+		for _, service := range listener.Services {
+			c := chains[service.Name]
+			if service.Name == wire.WildcardName || c == nil || c.Protocol == protocol {
+				continue
+			}
+			if strict || protocol != "tcp" || !c.Direct {
+				return fmt.Errorf("service %q has protocol %q, which does not match defined listener protocol %q", service.Name, c.Protocol, protocol)
+			}
+		}
+	}
+	return nil
+}
+
 // Compile returns a discovery chain as proxies use it, without virtual IPs, or an error if it is invalid. The chain shares values
 // with the config entries and must not be modified.
 func Compile(entries Entries, r Request) (*wire.DiscoveryChain, error) {

@@ -164,7 +164,7 @@ func (p proposedEntries) checkChain(service string, exported bool) error {
 	}
 	for row := range scan[configEntry](p.tx, tableConfigEntries, byTarget, identity.Fold(service)) {
 		if e, ok := row.ConfigEntry.(*api.IngressGatewayConfigEntry); ok && err == nil {
-			err = checkIngress(e, map[string]*discoverychain.Outline{service: c}, false)
+			err = discoverychain.CheckIngress(e, map[string]*discoverychain.Outline{service: c}, false)
 		}
 	}
 	return err
@@ -332,7 +332,7 @@ func (p proposedEntries) invalidChains() (invalid []broken) {
 		}
 	}
 	for _, e := range a.ingresses {
-		add("", e.Name, checkIngress(e, chains, p.kind == api.IngressGateway && !p.isCurrent))
+		add("", e.Name, discoverychain.CheckIngress(e, chains, p.kind == api.IngressGateway && !p.isCurrent))
 	}
 	for _, e := range a.intentions {
 		if c := chains[e.Name]; c != nil && e.Name != wire.WildcardName && hasPermissions(e) && !discoverychain.IsHTTP(c.Protocol) {
@@ -344,25 +344,6 @@ func (p proposedEntries) invalidChains() (invalid []broken) {
 
 func hasPermissions(e *wire.ServiceIntentions) bool {
 	return slices.ContainsFunc(e.Sources, func(s *api.SourceIntention) bool { return len(s.Permissions) > 0 })
-}
-
-// checkIngress returns an error if a service behind an ingress gateway does not have the
-// protocol of the listener. A TCP listener may lead to a service that has become HTTP, if
-// its chain has no router and no splitter; strict forbids that.
-func checkIngress(e *api.IngressGatewayConfigEntry, chains map[string]*discoverychain.Outline, strict bool) error {
-	for _, listener := range e.Listeners {
-		protocol := cmp.Or(listener.Protocol, "tcp") // old entries may lack it
-		for _, service := range listener.Services {
-			c := chains[service.Name]
-			if service.Name == wire.WildcardName || c == nil || c.Protocol == protocol {
-				continue
-			}
-			if strict || protocol != "tcp" || !c.Direct {
-				return fmt.Errorf("service %q has protocol %q, which does not match defined listener protocol %q", service.Name, c.Protocol, protocol)
-			}
-		}
-	}
-	return nil
 }
 
 // exportedServices returns the services that peers can see.
