@@ -3,6 +3,7 @@ package ui
 import (
 	"cmp"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -17,14 +18,16 @@ const (
 	allOthers = "others"
 )
 
-// canaryView is the form that starts a canary.
+// canaryView is the form that starts or ends a canary.
 type canaryView struct {
 	Name     string
+	Keep     string       // the subset that remains if the form ends the canary; empty: it starts one
 	Keys     []menuEntry  // the metadata keys and "tags"; empty: the instances have neither
 	By       string       // the chosen one
 	Values   []formOption // the values that instances have for it
 	Stable   string
 	Canary   string
+	Weight   string
 	Protocol *protocolNeed
 	Plan     *canaryPlan // nil: the user has not asked for a preview
 }
@@ -70,7 +73,12 @@ func (p *subsetPool) values() map[string]map[string]int {
 }
 
 func canaryPage(r *pageRequest) (any, error) {
-	view := &canaryView{Name: r.Part("name"), Plan: r.canary}
+	view := &canaryView{Name: r.Part("name"), Keep: r.Param("keep"), Plan: r.canary}
+	if view.Keep != "" {
+		var err error
+		view.Plan, err = r.planCanaryEnd(view.Name, view.Keep)
+		return view, err
+	}
 	pool, err := r.subsetPool(view.Name)
 	if err != nil {
 		return nil, err
@@ -86,7 +94,8 @@ func canaryPage(r *pageRequest) (any, error) {
 	if len(keys) == 0 {
 		return view, nil
 	}
-	if view.By = r.Typed("by", r.Param("by")); values[view.By] == nil {
+	now := r.currentCanary(view.Name, values)
+	if view.By = r.Typed("by", cmp.Or(r.Param("by"), now.by)); values[view.By] == nil {
 		view.By = keys[0]
 	}
 	for _, by := range keys {
@@ -100,11 +109,11 @@ func canaryPage(r *pageRequest) (any, error) {
 	for _, value := range slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a, b)) }) {
 		view.Values = append(view.Values, formOption{"=" + value, value + " (" + count(counts[value], "instance") + ")"})
 	}
-	stable := allOthers
-	if len(view.Values) > 1 {
-		stable = view.Values[0].Value
+	if now.by != view.By {
+		now = canaryChoice{}
 	}
-	view.Stable, view.Canary = r.Typed("stable", stable), r.Typed("canary", view.Values[len(view.Values)-1].Value)
+	now.complete(view.Values, pool, view.By)
+	view.Stable, view.Canary, view.Weight = r.Typed("stable", now.stable), r.Typed("canary", now.canary), r.Typed("weight", now.weight)
 	view.Protocol = r.neededProtocol(view.Name)
 	return view, nil
 }
@@ -112,6 +121,9 @@ func canaryPage(r *pageRequest) (any, error) {
 // startCanary shows the changes that the form asks for, and makes them once the user has confirmed exactly these.
 func startCanary(r *pageRequest) (string, error) {
 	name := r.Part("name")
+	if keep := r.Param("keep"); keep != "" {
+		return r.endCanary(name, keep)
+	}
 	plan, err := r.planCanary(name)
 	if err != nil {
 		return "", err
@@ -125,4 +137,20 @@ func startCanary(r *pageRequest) (string, error) {
 	}
 	r.done("Started the canary: " + plan.split())
 	return r.Link("services", name, "routing"), nil
+}
+
+// endCanary makes the changes that the page has shown, unless their entries have changed since.
+func (r *pageRequest) endCanary(service, keep string) (string, error) {
+	plan, err := r.planCanaryEnd(service, keep)
+	if err != nil {
+		return "", err
+	}
+	if r.http.PostForm.Get("index") != plan.Digest() {
+		return "", &Problem{Status: http.StatusConflict, Title: "Edit conflict", Text: "The config entries have changed. Nothing was saved.", Remedy: "Check the new preview below."}
+	}
+	if err := r.applyChanges(plan.Changes, "The canary was not ended"); err != nil {
+		return "", err
+	}
+	r.done("Ended the canary: the default subset is " + keep)
+	return r.Link("services", service, "routing"), nil
 }

@@ -20,11 +20,14 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// canaryPlan holds the changes that start a canary.
+// canaryPlan holds the changes that start or end a canary.
 type canaryPlan struct {
 	Subsets  [2]canarySubset // the stable one, then the canary
 	Unused   int             // instances in neither subset
 	Outdated bool            // the user has confirmed a different plan
+
+	Traffic   forecast // after all changes
+	Unchecked bool     // the user may not read all the entries that the servers check
 
 	// The resolver comes first, because unused subsets change nothing. The splitter comes last, because it needs the other two.
 	Changes []*entryChange
@@ -75,8 +78,70 @@ func (r *pageRequest) planCanary(service string) (*canaryPlan, error) {
 		return nil, err
 	}
 	protocol, err := r.protocolChanges(service)
+	if err != nil {
+		return nil, err
+	}
 	plan.Changes = append(slices.Concat(resolver, protocol), splitter)
-	return plan, err
+	if err := r.checkPlan(plan, service); err != nil {
+		return nil, err
+	}
+	if plan.Traffic.routes != nil && !usesSplitter(plan.Traffic.routes, service) {
+		return nil, &Problem{
+			Status: http.StatusConflict, Title: "No request would reach the splitter", Text: "The router of " + service + " sends all requests elsewhere. Nothing was saved.",
+			Remedy: "Remove the route that matches all requests, or its destination.", Next: &menuEntry{Name: "Edit the router", Link: r.Link("config", api.ServiceRouter, service, "edit")},
+		}
+	}
+	return plan, nil
+}
+
+// planCanaryEnd returns the changes that leave one subset with the splitter's traffic. They promote the canary, or undo it.
+func (r *pageRequest) planCanaryEnd(service, keep string) (*canaryPlan, error) {
+	var stored api.ServiceSplitterConfigEntry
+	splitter, err := r.editEntry(api.ServiceSplitter, service, &stored)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(newWeightsForm(&stored).Splits, func(s weightField) bool { return s.Subset == keep }) {
+		return nil, &Problem{
+			Status: http.StatusConflict, Title: service + " has no canary with the subset " + keep, Text: "It may have ended already.",
+			Next: &menuEntry{Name: "Show the routing", Link: r.Link("services", service, "routing")},
+		}
+	}
+	if !isPlainSplit(&stored) {
+		return nil, r.entryInTheWay(splitter, "sends traffic to another service or changes headers")
+	}
+	resolver, err := r.editEntry(api.ServiceResolver, service, nil)
+	if err != nil {
+		return nil, err
+	}
+	resolver.Effect = "makes " + keep + " the default subset, so that instances outside it get no traffic by default, including later versions"
+	splitter.Effect, splitter.fields = "ends the split of "+newWeightsForm(&stored).String(), nil
+	plan := &canaryPlan{Changes: []*entryChange{resolver, splitter}}
+	if err := resolver.set("DefaultSubset", keep); err != nil {
+		return nil, err
+	}
+	return plan, r.checkPlan(plan, service)
+}
+
+// checkPlan validates a plan as a whole, and adds its effect on the traffic.
+func (r *pageRequest) checkPlan(plan *canaryPlan, service string) error {
+	after := r.proposedEntries()
+	for _, c := range plan.Changes {
+		e, err := decodeEntry(c.Kind, c.Name, []byte(c.Text()))
+		if err != nil {
+			return err
+		}
+		if c.Deletes() {
+			e = nil
+		}
+		after.with(c.Kind, c.Name, e)
+	}
+	plan.Traffic = after.forecast(service)
+	p := after.conflict(service)
+	if plan.Unchecked = after.unknown != nil || r.hidden; p != nil {
+		return p
+	}
+	return nil
 }
 
 // chooseSubsets sets the filters of the subsets, and asks the servers for their instances.
@@ -217,9 +282,7 @@ func (r *pageRequest) splitterChange(plan *canaryPlan, service string) (*entryCh
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(stored.Splits, func(s api.ServiceSplit) bool {
-		return cmp.Or(s.Service, service) != service || s.RequestHeaders != nil || s.ResponseHeaders != nil
-	}) {
+	if !isPlainSplit(&stored) {
 		return nil, r.entryInTheWay(c, "sends traffic to another service or changes headers")
 	}
 	if c.Effect = "sends " + plan.split(); c.Exists() {
@@ -230,6 +293,13 @@ func (r *pageRequest) splitterChange(plan *canaryPlan, service string) (*entryCh
 		splits = append(splits, api.ServiceSplit{Weight: s.Weight, ServiceSubset: s.Name})
 	}
 	return c, c.set("Splits", splits)
+}
+
+// isPlainSplit reports whether a splitter keeps the traffic within its service, and changes no headers.
+func isPlainSplit(e *api.ServiceSplitterConfigEntry) bool {
+	return !slices.ContainsFunc(e.Splits, func(s api.ServiceSplit) bool {
+		return cmp.Or(s.Service, e.Name) != e.Name || s.RequestHeaders != nil || s.ResponseHeaders != nil
+	})
 }
 
 // entryInTheWay explains that a canary would discard an entry's settings.

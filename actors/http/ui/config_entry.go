@@ -2,6 +2,7 @@ package ui
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -9,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // configEntryView is a config entry, or the form for one.
@@ -30,7 +30,7 @@ func configEntry(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	text, index, err := entryText(body)
-	view.Text, view.Version, view.Ignored = text, version(index), ignoredInEntry(view.Kind.Name, body)
+	view.Text, view.Version, view.Ignored = text, version(index), append(ignoredInEntry(view.Kind.Name, body), r.invalidFilters(view.Kind.Name, view.Name, body)...)
 	return view, err
 }
 
@@ -88,11 +88,9 @@ func saveConfigEntry(r *pageRequest) (string, error) {
 	}
 	var entry struct{ Kind, Name string }
 	if err := json.Unmarshal([]byte(text), &entry); err != nil {
-		return "", &Problem{Status: http.StatusBadRequest, Title: "This is not a config entry", Text: err.Error(), Remedy: "Write an object with the fields Kind and Name."}
+		return "", &Problem{Status: http.StatusBadRequest, Title: "This is not a config entry", Text: "Nothing was saved.", Remedy: "Write an object whose Kind and Name are strings in quotes."}
 	}
-	if entry.Kind == "mesh" && entry.Name == "" {
-		entry.Name = "mesh"
-	}
+	entry.Name = cmp.Or(entry.Name, kindNamed(entry.Kind).OnlyName)
 	if kind != "" && (entry.Kind != kind || entry.Name != name) {
 		return "", &Problem{
 			Status: http.StatusBadRequest, Title: "Kind and Name cannot be changed", Text: fmt.Sprintf("This is the entry %s %s. Nothing was saved.", kind, name),
@@ -100,11 +98,22 @@ func saveConfigEntry(r *pageRequest) (string, error) {
 			Next:   &menuEntry{Name: "Create an entry", Link: r.Link("config", "create")},
 		}
 	}
-	saved, err := r.putEntry(entry.Kind, entry.Name, r.http.PostForm.Get("index"), []byte(text))
-	if err != nil {
-		return "", refused(err, "The entry was not saved").showKey(text)
+	if invalid := r.invalidFilters(entry.Kind, entry.Name, []byte(text)); len(invalid) > 0 {
+		return "", &Problem{Status: http.StatusBadRequest, Title: "The entry was not saved", Text: invalid[0].String() + ".", Remedy: "Use a selector such as Service.Meta.version or Service.Tags."}
 	}
-	if !saved {
+	index := r.http.PostForm.Get("index")
+	if kind == "" {
+		index = version(0)
+	}
+	switch saved, err := r.putEntry(entry.Kind, entry.Name, index, []byte(text)); {
+	case err != nil:
+		return "", refused(err, "The entry was not saved").showKey(text)
+	case !saved && kind == "":
+		return "", &Problem{
+			Status: http.StatusConflict, Title: "The " + entry.Kind + " " + entry.Name + " already exists", Text: "Nothing was saved.", Remedy: "Choose another name, or edit the existing entry.",
+			Next: &menuEntry{Name: "Edit the entry", Link: r.Link("config", entry.Kind, entry.Name, "edit")},
+		}
+	case !saved:
 		return "", r.changedEntry(entry.Kind, entry.Name)
 	}
 	r.done("Saved " + entry.Kind + " " + entry.Name)
@@ -141,8 +150,14 @@ func (r *pageRequest) changedEntry(kind, name string) error {
 // unknown field "Acton".
 var invalidKey = regexp.MustCompile(`(?:invalid config key|unknown field) "(?:[^"]*\.)?([^".]+)"`)
 
-// showKey adds the line of a wrong field to an error of the API, if only one line has it.
+// invalidValue finds the name of a field in the decoder's error about its value, which names Go's types.
+var invalidValue = regexp.MustCompile(`(?s)^Request decoding failed: [^'"]*error[^'"]*'([^']+)'`)
+
+// showKey adds the line of a wrong field to an error of the API, if only one line has it. It also rewords the error about a wrong value.
 func (p *Problem) showKey(text string) *Problem {
+	if m := invalidValue.FindStringSubmatch(p.Text); m != nil {
+		p.Text, p.Remedy = "The value of "+m[1]+" has the wrong type or format.", "Check whether it must be a number, a string, a duration such as \"5s\", a list or an object."
+	}
 	m := invalidKey.FindStringSubmatch(p.Text)
 	if m == nil || strings.Count(text, `"`+m[1]+`"`) != 1 {
 		return p
@@ -158,18 +173,13 @@ func removeConfigEntry(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	e := shown.(configEntryView)
-	effect := "Its settings revert to the defaults."
-	if e.Kind.Name == wire.IntentionKind {
-		effect = "All intentions for the destination " + e.Name + " are also deleted."
-	}
+	effect := r.deletionEffect(e.Kind, e.Name)
 	return removal{What: "the entry", Name: e.Kind.Name + " " + e.Name, Effect: effect, Back: r.Link("config", e.Kind.Name, e.Name), Version: e.Version}, nil
 }
 
 func deleteConfigEntry(r *pageRequest) (string, error) {
 	kind, name := r.Part("kind"), r.Part("name")
-	deleted, err := r.checkAndSet(kind, name, r.http.PostForm.Get("index"), func(index string, done *bool) error {
-		return r.write(http.MethodDelete, done, nil, "/v1/config/", kind+"/"+name, "cas", index)
-	})
+	deleted, err := r.deleteEntry(kind, name, r.http.PostForm.Get("index"))
 	if err != nil {
 		return "", refused(err, "The entry was not deleted")
 	}

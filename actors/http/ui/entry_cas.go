@@ -9,6 +9,13 @@ func (r *pageRequest) putEntry(kind, name, index string, body any) (saved bool, 
 	})
 }
 
+// deleteEntry deletes a config entry on the same condition as putEntry.
+func (r *pageRequest) deleteEntry(kind, name, index string) (deleted bool, err error) {
+	return r.checkAndSet(kind, name, index, func(index string, done *bool) error {
+		return r.write(http.MethodDelete, done, nil, "/v1/config/", kind+"/"+name, "cas", index)
+	})
+}
+
 // checkAndSet runs a conditional write of a config entry. A secondary datacenter forwards the write to the primary, where the entry has
 // a different index. So a rejected write is retried with that index, if both datacenters still have the content that the user saw.
 func (r *pageRequest) checkAndSet(kind, name, index string, write func(index string, done *bool) error) (done bool, err error) {

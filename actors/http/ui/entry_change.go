@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/discoverychain"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -18,8 +19,8 @@ type entryChange struct {
 	Kind, Name string
 	Effect     string // what the change does, as a clause: "sets the protocol to http"
 
-	index  uint64 // for check-and-set; 0: the entry does not exist
-	fields map[string]json.RawMessage
+	index  uint64                     // for check-and-set; 0: the entry does not exist
+	fields map[string]json.RawMessage // nil: the change deletes the entry
 }
 
 // editEntry reads a config entry for a change, and also decodes it into stored unless that is nil.
@@ -51,6 +52,9 @@ func (c *entryChange) set(field string, value any) (err error) {
 // Exists reports whether the change edits an entry instead of creating one.
 func (c *entryChange) Exists() bool { return c.index != 0 }
 
+// Deletes reports whether the change deletes the entry.
+func (c *entryChange) Deletes() bool { return c.fields == nil }
+
 // Text returns the entry as it will be written.
 func (c *entryChange) Text() string {
 	var out bytes.Buffer
@@ -63,7 +67,7 @@ func (c *entryChange) Text() string {
 // applyChanges writes config entries in order, each with check-and-set. If one fails, the problem lists those that were written.
 func (r *pageRequest) applyChanges(changes []*entryChange, failed string) error {
 	for i, c := range changes {
-		saved, err := r.putEntry(c.Kind, c.Name, version(c.index), []byte(c.Text()))
+		saved, err := r.applyChange(c)
 		if err == nil && !saved {
 			err = &Problem{Status: http.StatusConflict, Title: "Edit conflict", Text: "Another client has just changed the " + c.Kind + " " + c.Name + ".", Remedy: "Submit the form again."}
 		}
@@ -72,6 +76,13 @@ func (r *pageRequest) applyChanges(changes []*entryChange, failed string) error 
 		}
 	}
 	return nil
+}
+
+func (r *pageRequest) applyChange(c *entryChange) (done bool, err error) {
+	if c.Deletes() {
+		return r.deleteEntry(c.Kind, c.Name, version(c.index))
+	}
+	return r.putEntry(c.Kind, c.Name, version(c.index), []byte(c.Text()))
 }
 
 // partlyApplied adds to a problem which changes were made before it occurred.
@@ -91,18 +102,13 @@ func partlyApplied(p *Problem, done []*entryChange) *Problem {
 	return &partial
 }
 
-// hasRequests reports whether proxies see the requests of a protocol.
-func hasRequests(protocol string) bool {
-	return protocol == "http" || protocol == "http2" || protocol == "grpc"
-}
-
 // protocolNeed says that a service needs an HTTP protocol and lacks one. The template "protocol" offers to set it.
 type protocolNeed struct{ Service, Protocol string }
 
 // neededProtocol returns nil if the service has an HTTP protocol, or if its protocol is unknown. The API then decides.
 func (r *pageRequest) neededProtocol(service string) *protocolNeed {
 	var answer struct{ Chain struct{ Protocol string } }
-	if service == "" || service == wire.WildcardName || r.read(&answer, "/v1/discovery-chain/", service) != nil || hasRequests(answer.Chain.Protocol) {
+	if service == "" || service == wire.WildcardName || r.read(&answer, "/v1/discovery-chain/", service) != nil || discoverychain.IsHTTP(answer.Chain.Protocol) {
 		return nil
 	}
 	return &protocolNeed{service, answer.Chain.Protocol}
@@ -114,7 +120,7 @@ func (r *pageRequest) protocolChanges(service string) ([]*entryChange, error) {
 	if need == nil {
 		return nil, nil
 	}
-	if !hasRequests(protocol) {
+	if !discoverychain.IsHTTP(protocol) {
 		return nil, &Problem{
 			Status: http.StatusBadRequest, Title: service + " has the protocol " + need.Protocol,
 			Text: "Proxies see requests only with http, http2 or grpc. Nothing was saved.", Remedy: "Choose the protocol that " + service + " speaks below.",

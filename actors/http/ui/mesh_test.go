@@ -118,7 +118,7 @@ func TestMeshChanges(t *testing.T) {
 		{"intentions/web/db", url.Values{"index": {"allow: web"}, "action": {"deny"}, "description": {"d"}}, `exact?|destination=db&source=web|"Action":"deny"|"Description":"d"`, "intentions/web/db"},
 		{"intentions/web/db/delete", nil, `DELETE /v1/connect/intentions/exact?|destination=db&source=web`, "intentions"},
 		{"config/service-defaults/web/edit", url.Values{"index": {"7"}, "text": {entry}}, `PUT /v1/config?cas=7|` + entry, "config/service-defaults/web"},
-		{"services/web/routing", url.Values{"index": {"7"}, "weight-0": {"33.33"}, "weight-1": {" 66.67"}}, `PUT /v1/config?cas=7|"Weight":33.33,"Service":"db"|"Weight":66.67|"Meta":{"kept":"yes"}`, "services/web/routing"},
+		{"services/web/routing", url.Values{"index": {"7"}, "weight-0": {"33.33"}, "weight-1": {" 66.67"}, "confirm": {"33.33 % db, 66.67 % v1"}}, `PUT /v1/config?cas=7|"Weight":33.33,"Service":"db"|"Weight":66.67|"Meta":{"kept":"yes"}`, "services/web/routing"},
 		{"peers/west", url.Values{"export": {"db"}}, `PUT /v1/config?cas=7|"Kind":"exported-services"|"Name":"db","Consumers":[{"Peer":"east"},{"Peer":"west"}]`, "peers/west"},
 		{"peers/west", url.Values{"export": {"new"}}, `"Name":"web"|"Name":"db"|"Name":"new","Consumers":[{"Peer":"west"}]`, "peers/west"},
 		{"peers/east/stop", url.Values{"stop": {"db"}}, `"Services":[{"Name":"web","Consumers":[{"Peer":"east"},{"Peer":"west"}]}]`, "peers/east"},

@@ -20,6 +20,7 @@ type routingView struct {
 	Head     serviceHead
 	Protocol string
 	Plain    bool // no config entry affects the routing
+	Bypassed bool // the service has instances, but is not a destination in the mesh, so its traffic does not use the chain
 	Routes   []*route
 	Diagram  *diagram
 	Findings []finding
@@ -35,6 +36,11 @@ type routingView struct {
 
 // IsHTTP reports whether proxies route individual requests instead of connections.
 func (v *routingView) IsHTTP() bool { return v.Protocol != "tcp" }
+
+// IsProxy reports whether the service is itself a gateway or a sidecar proxy.
+func (v *routingView) IsProxy() bool {
+	return slices.ContainsFunc(v.Head.Instances, func(n *wire.CheckServiceNode) bool { return n.Service.Kind != wire.ServiceKindTypical })
+}
 
 // discoveryChain holds the fields that the page needs from the /v1/discovery-chain response.
 type discoveryChain struct {
@@ -87,8 +93,11 @@ func routing(r *pageRequest) (any, error) {
 	c := answer.Chain
 	view.Protocol, view.Plain, view.Routes = c.Protocol, c.Default, c.routes()
 	r.countTargets(c, head.Name)
+	own := view.Routes[0].Shares[0].Target
+	view.Bypassed = c.Default && len(head.Instances) > 0 && own.Down() && own.Health.Instances == 0
 	view.ask(r)
-	view.Diagram, view.Findings, view.Weights = view.draw(), view.findings(), r.weights(head.Name)
+	view.Weights = r.weights(head.Name)
+	view.Diagram, view.Findings = view.draw(), view.findings()
 	view.Compared = r.compareTargets(head, view.Routes)
 	return view, nil
 }
@@ -104,13 +113,16 @@ func (c *discoveryChain) routes() (all []*route) {
 		if next.Definition != nil && i < len(start.Routes)-1 { // the compiler adds the last one
 			one.Number, one.rule = i+1, *next.Definition
 			one.Conditions, one.Options = routeConditions(one.http()), routeOptions(one.rule.Destination)
-			if j := slices.IndexFunc(all, func(earlier *route) bool { return shadows(earlier.http(), one.http()) }); j >= 0 {
-				one.ShadowedBy = j + 1
-			}
 		}
+		one.ShadowedBy = 1 + slices.IndexFunc(all, func(earlier *route) bool { return shadows(earlier.http(), one.http()) })
 		all = append(all, one)
 	}
 	return all
+}
+
+// usesSplitter reports whether any request reaches a service's splitter.
+func usesSplitter(routes []*route, service string) bool {
+	return slices.ContainsFunc(routes, func(r *route) bool { return r.ShadowedBy == 0 && identity.Equal(r.Shares[0].Splitter, service) })
 }
 
 func (r *route) http() api.ServiceRouteHTTPMatch {
@@ -245,17 +257,22 @@ func (d *routingDiagram) join(from, to *box, class string, taken bool) *box {
 
 // findings returns the routes that no request takes, and the targets that requests cannot reach.
 func (v *routingView) findings() (all []finding) {
+	if v.Weights != nil && !usesSplitter(v.Routes, v.Head.Name) {
+		all = append(all, finding{
+			Status: wire.HealthWarning, Title: "The splitter gets no requests", Page: []string{"config", "service-router", v.Head.Name},
+			Text: "The router's routes match all requests, and send them elsewhere.", Remedy: "Remove the route that matches all requests, or its destination.",
+		})
+	}
 	seen := map[*target]bool{}
 	for _, r := range v.Routes {
-		if r.ShadowedBy > 0 {
+		if r.ShadowedBy > 0 && r.Number > 0 {
 			all = append(all, finding{
 				Status: wire.HealthWarning, Title: fmt.Sprintf("Route %d is unreachable", r.Number), Page: []string{"config", "service-router", v.Head.Name},
 				Text: fmt.Sprintf("Route %d comes before it, and matches all its requests.", r.ShadowedBy), Remedy: "Put the more specific route first.",
 			})
-			continue
 		}
 		for _, s := range r.Shares {
-			if t := s.Target; t.Down() && s.Weight > 0 && !seen[t] {
+			if t := s.Target; t.Down() && s.Weight > 0 && r.ShadowedBy == 0 && !seen[t] {
 				seen[t] = true
 				all = append(all, t.finding())
 			}

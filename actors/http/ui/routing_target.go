@@ -28,6 +28,7 @@ type target struct {
 	Resolved bool        `json:"-"` // the service has a resolver
 	Failover []*target   `json:"-"`
 	Health   *meshHealth `json:"-"` // nil: it is not known
+	Invalid  string      `json:"-"` // why the servers cannot evaluate the subset's filter
 }
 
 // countTargets sets the title of each target in a service's chain, and counts its instances.
@@ -87,7 +88,7 @@ func (r *pageRequest) targetHealth(t *target) *meshHealth {
 		all = nil
 		err = r.read(&all, path, t.Service, append(where, "filter", t.Subset.Filter)...)
 	}
-	if err != nil || len(all) == 0 && r.hidden {
+	if t.Invalid = filterError(err); t.Invalid == "" && (err != nil || len(all) == 0 && r.hidden) {
 		return nil
 	}
 	return healthOfInstances(t.Service, all, t.Subset.OnlyPassing)
@@ -123,11 +124,13 @@ func (t *target) finding() finding {
 	case t.Health.ProxiesDown > 0:
 		f.Text = strings.TrimSuffix(f.Text, ".") + ": " + t.Health.ProxiesDown.String() + "."
 	case t.Health.Instances > 0:
+	case t.Invalid != "":
+		f.Text, f.Page = "Its filter is invalid: "+t.Invalid+".", []string{"config", "service-resolver", t.Service}
 	case t.Subset.Filter != "":
 		f.Text, f.Page = "No instance matches its filter.", []string{"config", "service-resolver", t.Service}
 		f.Remedy = "The filter applies to the proxies' tags and metadata."
 	default:
-		f.Text = "It has no instance with a proxy."
+		f.Title, f.Text = "Requests from the mesh to "+t.Title+" fail", "It has no instance with a proxy."
 	}
 	if spare := t.Spare(); spare != nil {
 		f.Status, f.Title = wire.HealthWarning, "Requests to "+t.Title+" go to "+spare.Title

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,13 +20,20 @@ type weightsForm struct {
 	Splits  []weightField
 }
 
-type weightField struct{ Field, Title, Weight string }
+type weightField struct {
+	Field, Title, Weight string
+	Subset               string // empty: the split does not lead to one of the service's own subsets
+}
 
 func newWeightsForm(e *api.ServiceSplitterConfigEntry) *weightsForm {
 	form := &weightsForm{Version: version(e.ModifyIndex)}
 	for i, s := range e.Splits {
 		t := target{Service: cmp.Or(s.Service, e.Name), ServiceSubset: s.ServiceSubset}
-		form.Splits = append(form.Splits, weightField{"weight-" + strconv.Itoa(i), t.title(e.Name), fmt.Sprint(s.Weight)})
+		field := weightField{Field: "weight-" + strconv.Itoa(i), Title: t.title(e.Name), Weight: fmt.Sprint(s.Weight)}
+		if t.Service == e.Name {
+			field.Subset = s.ServiceSubset
+		}
+		form.Splits = append(form.Splits, field)
 	}
 	return form
 }
@@ -37,6 +45,11 @@ func (f *weightsForm) String() string {
 		all = append(all, s.Weight+" % "+s.Title)
 	}
 	return strings.Join(all, ", ")
+}
+
+// IsCanary reports whether the splitter divides the traffic only between the service's own subsets.
+func (f *weightsForm) IsCanary() bool {
+	return f != nil && !slices.ContainsFunc(f.Splits, func(s weightField) bool { return s.Subset == "" })
 }
 
 // weights returns the form for the splitter of a service, or nil if it has none.
@@ -69,6 +82,12 @@ func saveWeights(r *pageRequest) (string, error) {
 	if sum != 100*100 {
 		return "", &Problem{Status: http.StatusBadRequest, Title: fmt.Sprintf("The weights add up to %v %%", sum/100), Text: "They must add up to 100 %. Nothing was saved."}
 	}
+	weights := newWeightsForm(e).String()
+	after := r.proposedEntries().with(api.ServiceSplitter, name, e).forecast(name)
+	if (after.Doubtful || !usesSplitter(after.routes, name)) && r.http.PostForm.Get("confirm") != weights {
+		r.http.PostForm.Set("confirm", weights)
+		return "", &Problem{Status: http.StatusConflict, Title: "Check the effect of these weights", Text: after.Text, Remedy: "Nothing was saved. To use these weights anyway, save them again."}
+	}
 	saved, err := r.putEntry(api.ServiceSplitter, name, was.Version, e)
 	if err != nil {
 		return "", refused(err, "The weights were not saved")
@@ -76,6 +95,6 @@ func saveWeights(r *pageRequest) (string, error) {
 	if !saved {
 		return "", r.changedEntry(api.ServiceSplitter, name)
 	}
-	r.done("Saved the weights: " + newWeightsForm(e).String())
+	r.done("Saved the weights: " + weights)
 	return r.With("", ""), nil
 }
