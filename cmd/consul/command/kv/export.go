@@ -12,15 +12,9 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lib/kvexport"
 	"github.com/actor-consul/consul/messages/wire"
 )
-
-// kvEntry is a key in the JSON of export and import. The format is Consul's.
-type kvEntry struct {
-	Key   string `json:"key"`
-	Flags uint64 `json:"flags"`
-	Value []byte `json:"value"` // in base64
-}
 
 // kvExportCommand writes keys as JSON.
 type kvExportCommand struct {
@@ -90,11 +84,11 @@ func (c *kvExportCommand) Run(args []string) int {
 			return c.failedForACLs(prefix, len(pairs))
 		}
 	}
-	entries := make([]kvEntry, 0, len(pairs))
+	entries := make([]kvexport.Entry, 0, len(pairs))
 	for _, p := range pairs {
 		switch {
 		case !c.isGarbled(agent, p):
-			entries = append(entries, kvEntry{Key: p.Key, Flags: p.Flags, Value: append([]byte{}, p.Value...)})
+			entries = append(entries, kvexport.Entry{Key: p.Key, Flags: p.Flags, Value: append([]byte{}, p.Value...)})
 		case c.allowPartial:
 			c.UI.Warn(fmt.Sprintf("Omitted the key %+q, which is not valid UTF-8.", p.Key))
 		default:

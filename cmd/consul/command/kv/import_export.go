@@ -1,11 +1,9 @@
 package kv
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -13,41 +11,17 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/lib/kvexport"
 )
 
 // parseExport returns the keys in the output of "consul kv export" or of GET /v1/kv/?recurse.
 func parseExport(data []byte) ([]*api.KVPair, error) {
-	var entries []api.KVPair
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.DisallowUnknownFields() // a misspelled "value" would empty the key
-	err := decoder.Decode(&entries)
-	if err == nil && len(bytes.TrimSpace(data[decoder.InputOffset():])) > 0 {
-		err = errors.New("unexpected data after the list")
-	}
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		err = fmt.Errorf("line %d: %w", lineAt(data, syntax.Offset), syntax)
-	}
-	if err != nil {
-		return nil, fmt.Errorf(`a list must be the output of "consul kv export": objects with key, flags and value (%w)`, err)
-	}
-	var pairs []*api.KVPair
-	known := map[string]*api.KVPair{}
+	entries, err := kvexport.Parse(data)
+	pairs := make([]*api.KVPair, len(entries))
 	for i, e := range entries {
-		if e.Key == "" {
-			return nil, fmt.Errorf("entry %d has no key", i+1)
-		}
-		if err := identity.CheckTenancy(e.Namespace, e.Partition); err != nil {
-			return nil, fmt.Errorf("entry %d: %w", i+1, err)
-		}
-		if first, repeated := known[e.Key]; !repeated {
-			known[e.Key] = &api.KVPair{Key: e.Key, Flags: e.Flags, Value: e.Value}
-			pairs = append(pairs, known[e.Key])
-		} else if first.Flags != e.Flags || !bytes.Equal(first.Value, e.Value) {
-			return nil, fmt.Errorf("entry %d repeats the key %q with a different value or flags; remove one of the two", i+1, e.Key)
-		}
+		pairs[i] = &api.KVPair{Key: e.Key, Flags: e.Flags, Value: e.Value}
 	}
-	return pairs, nil
+	return pairs, err
 }
 
 // checkIsSettings returns an error if a document is what a faulty export leaves behind. Both kinds are valid YAML, and would be imported

@@ -109,7 +109,7 @@ func TestParseImport(t *testing.T) {
 		"export_typo":      {`[{"key": "a", "val": "YjE="}]`, "", `unknown field "val"`},
 		"export_twice":     {`[{"key": "a", "value": "YjE="}, {"key": "a"}]`, "", "entry 2 repeats"},
 		"export_overlap":   {`[{"key": "a", "value": "YjE="}, {"key": "a", "value": "YjE="}]`, "a=b1", ""},
-		"two_exports":      {`[] [{"key": "a"}]`, "", "after the list"},
+		"two_exports":      {`[] [{"key": "a"}]`, "", "after top-level value"},
 		"one_entry":        {`{"Key": "a", "Value": "YjE="}`, "", "top-level list"},
 		"wrapped":          {`{"value": [{"key": "a", "flags": 0, "value": "YjE="}], "Count": 1}`, "", "top-level list"},
 		"like_entry":       {`{"key": "a", "value": 5}`, "key=a value=5", ""},
