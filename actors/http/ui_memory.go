@@ -17,8 +17,15 @@ const (
 	responseCost = 4  // an API response is copied, decoded and rendered
 )
 
-// maxForm returns the size of the largest form, in bytes. A byte of a value may take three in a form.
-func (a *api) maxForm() int64 { return max(4<<20, 4*a.cfg.Limits.KVMaxValueSize) }
+// maxForm returns the size of the largest form, in bytes. A form, such as a KV import, may cost half of the memory budget. The form for
+// a binary value holds it in hexadecimal, and its original in base64.
+func (a *api) maxForm() int64 {
+	most := max(4<<20, 5*a.cfg.Limits.KVMaxValueSize)
+	if budget := a.cfg.Memory; budget != nil {
+		return max(most, budget.Limit()/2/formCost)
+	}
+	return most
+}
 
 // pageMemory charges a page of the web interface to the memory budget. It implements ui.Memory. It has a lock because a page may read
 // from the API concurrently.

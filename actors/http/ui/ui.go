@@ -231,7 +231,7 @@ func (u *ui) parseForm(hr *http.Request) error {
 	case errors.As(err, &tooLarge):
 		return &Problem{
 			Status: http.StatusRequestEntityTooLarge, Title: "The form is too large", Text: fmt.Sprintf("A form is limited to %d bytes. Nothing was changed.", tooLarge.Limit),
-			Remedy: "Use the CLI or the HTTP API.",
+			Remedy: "Use the CLI or the HTTP API. To import keys, use consul kv import @FILE.",
 		}
 	case err != nil:
 		return &Problem{Status: http.StatusBadRequest, Title: "The form cannot be read", Text: err.Error() + ". Nothing was changed.", Remedy: "Submit it again."}

@@ -51,7 +51,7 @@
     const body = form.enctype === 'multipart/form-data' ? fields : new URLSearchParams(fields);
     const most = Number(main().dataset.most);
     if ((await new Response(body).blob()).size > most) {
-      say('The form is too large', `A form is limited to ${most} bytes. Nothing was changed. Use the CLI or the HTTP API.`);
+      say('The form is too large', `A form is limited to ${most} bytes. Nothing was changed. Use the CLI or the HTTP API. To import keys, use consul kv import @FILE.`);
       return false;
     }
     const response = await fetch(location.href, { method: 'POST', body, headers: { 'Consul-Form': 'script' } });

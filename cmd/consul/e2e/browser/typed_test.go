@@ -83,7 +83,7 @@ func TestTypedWithoutAgent(t *testing.T) {
 	a.Restart()
 	a.AwaitLeader()
 	b.shows("The agent is back")
-	eval[bool](b, `document.getElementById('value').value += 'x'.repeat(5 << 20), true`)
+	eval[bool](b, `document.getElementById('value').value += 'x'.repeat(9 << 20), true`)
 	b.button()
 	b.shows("The form is too large")
 	eval[bool](b, `document.getElementById('value').value = document.getElementById('value').value.slice(0, 4), true`)
