@@ -2,17 +2,14 @@ package http
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"net/url"
 	"strings"
 	"testing"
 
 	"github.com/actor-consul/consul/actors/http/ui"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // manyKeys returns names and values for keyPages, below a folder.
@@ -96,31 +93,7 @@ func TestRenameLockedFolder(t *testing.T) {
 
 // rename sends the form that renames a/ to b/, with the number of keys that the user was told.
 func rename(pages http.Handler, count string) *httptest.ResponseRecorder {
-	form := url.Values{"name": {"b"}, "move": {"1"}, "count": {count}}
-	return call(pages, "POST", "/ui/dc1/kv/a/?do=move", form.Encode(), "Content-Type", "application/x-www-form-urlencoded")
-}
-
-// TestRenameWithoutRights renames a folder with a key that the user may not write.
-func TestRenameWithoutRights(t *testing.T) {
-	a := keyPages(t, manyKeys("a/", 600)...)
-	pages := ui.New(ui.Config{Datacenter: "dc1", ACLs: true, API: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/v1/internal/acl/authorize" {
-			a.ServeHTTP(w, r)
-			return
-		}
-		var answers []wire.ACLAuthorizationResponse // the questions have the same fields
-		if err := json.NewDecoder(r.Body).Decode(&answers); err != nil {
-			t.Error(err)
-		}
-		for i := range answers {
-			answers[i].Allow = answers[i].Segment != "b/k599"
-		}
-		_ = json.NewEncoder(w).Encode(answers)
-	})})
-	shows(t, "a folder with a forbidden key", rename(pages, "600"), http.StatusForbidden, `key:write permission on "b/k599"|Nothing was changed|key "b/k599" { policy = "write" }`)
-	if got := listed(a); strings.Contains(got, "b/") {
-		t.Errorf("some keys are renamed: %s", got)
-	}
+	return openKVForm(pages, "kv/a/?do=move").send("name", "b", "move", "1", "count", count).got
 }
 
 // TestInterruptedRename has another client change a key while the folder is renamed. Its value is not lost, and the
@@ -131,7 +104,7 @@ func TestInterruptedRename(t *testing.T) {
 	pages := ui.New(ui.Config{Datacenter: "dc1", API: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		if strings.Contains(string(body), `"delete-cas"`) {
+		if strings.Contains(string(body), `"delete-cas"`) && strings.Contains(string(body), `"Index"`) { // not the dry run
 			if n := strings.Count(string(body), `"Verb"`); n > 64 {
 				t.Errorf("a transaction has %d operations", n)
 			}

@@ -66,7 +66,7 @@ func TestKeyPages(t *testing.T) {
 	a := keyPages(t, "app/db/port", "5432", "app/db/url", "postgres://db", "app/web.json", `{"a":[1]}`, "app/", "", "a//b", "slashes",
 		"x", "plain", "x/edit", "named edit", "bin", "\x00\xff", "dir/k", "v", evil, "</textarea>"+evil)
 	for target, want := range map[string]string{
-		"kv":                               `Key/Value|a/</a>|1 key<|app/</a>|4 keys|dir/</a>|bin</a>|2 bytes|href="/ui/dc1/kv/x">x</a>|plain`,
+		"kv":                               `Key/Value|a/</a>|1 key<|app/</a>|3 keys|dir/</a>|bin</a>|2 bytes|href="/ui/dc1/kv/x">x</a>|plain`,
 		"kv/app/":                          `Key/Value</a>|app/|db/</a>|2 keys|web.json</a>|{"a":[1]}`,
 		"kv/app/?view=all":                 `db/port</a>|5432|db/url</a>`,
 		"kv/?filter=PORT":                  `app/db/port</a>`,
@@ -219,7 +219,7 @@ func TestExportAndImportKeys(t *testing.T) {
 	call(a, "DELETE", "/v1/kv/a/bin", "")
 	const page = "/ui/dc1/kv/?do=import"
 	question := submit(t, a, page, "value", want)
-	shows(t, "the question", question, http.StatusOK, `Import 2 keys?|1 key will be overwritten|a/b</a>|changed|1 key will be new|a/bin</span>|1 key has the same value already|"key": "a/"`)
+	shows(t, "the question", question, http.StatusOK, `Import 2 keys?|1 key will be overwritten|a/b</a>|changed|1 key will be new|a/bin</span>|1 key has the same value already|"key":"a/"`)
 	if value(a, "a/b") != "200 changed" {
 		t.Error("the key was written before the user has agreed")
 	}
@@ -231,12 +231,12 @@ func TestExportAndImportKeys(t *testing.T) {
 		t.Errorf("%d %s: %s and %s", got.Code, got.Body, value(a, "a/b"), value(a, "a/bin"))
 	}
 	for sent, want := range map[string]string{
-		"":                          "not a KV export",
-		"[{]":                       "Line 1, column 3",
-		`{"a": 1}`:                  "not a KV export",
-		`[{"key":"a","value":"%"}]`: "illegal base64",
-		`[{"value":""}]`:            "Entry 1 has no key",
-		`[{"key":"a"},{"key":"a"}]`: "a appears twice",
+		"":                                    "not a KV export",
+		"[{]":                                 "line 1: invalid JSON",
+		`{"a": 1}`:                            "not a KV export",
+		`[{"key":"a","value":"%"}]`:           `entry 1: "value" must be a string in base64`,
+		`[{"value":""}]`:                      "entry 1 has no key",
+		`[{"key":"a"},{"key":"a","flags":1}]`: "entry 2 repeats",
 		`[{"key":"a","value":"` + strings.Repeat("AAAA", 400) + `"}]`: "too large",
 	} {
 		got := submit(t, a, page, "value", sent)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -12,6 +13,7 @@ import (
 type deletionView struct {
 	Name   string
 	Folder bool
+	With   string  // see withKeys
 	Count  int     // keys to delete
 	Some   []kvRow // the first of them
 	Index  uint64  // of what the user sees
@@ -62,7 +64,7 @@ func askDeleteFolder(r *pageRequest) (any, error) {
 	if len(names) == 0 {
 		return nil, r.noKey(name)
 	}
-	view := deletionView{Name: name, Folder: true, Count: len(names), Index: r.readIndex()}
+	view := deletionView{Name: name, Folder: true, With: r.withKeys(name, names), Count: len(names), Index: r.readIndex()}
 	for _, key := range names[:min(len(names), maxNamed)] {
 		view.Some = append(view.Some, kvRow{Path: key, Name: key})
 	}
@@ -80,6 +82,9 @@ func deleteFolder(r *pageRequest) (string, error) {
 	}
 	seen := r.typedIndex()
 	changed := r.readIndex() != seen
+	if err := r.checkUTF8(name, names); err != nil {
+		return "", err
+	}
 	var ops []keyOp
 	err = r.entries(names, func(e *wire.DirEntry) bool {
 		changed = changed || e.ModifyIndex > seen
@@ -89,28 +94,44 @@ func deleteFolder(r *pageRequest) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if changed {
+	if changed || len(ops) == 0 {
 		return "", changedMeanwhile(name)
+	}
+	if err := r.dryRun(ops); err != nil {
+		return "", err
 	}
 	if err := r.apply(ops, "deleted"); err != nil {
 		return "", err
 	}
-	r.done(fmt.Sprintf("Deleted %s with %s", visibleName(name), count(len(ops), "key")))
+	r.done("Deleted " + visibleName(name) + r.withKeys(name, names))
 	parent, _ := splitKey(name[:max(len(name)-1, 0)])
 	return r.Key(parent, kvList), nil
+}
+
+// withKeys returns the text that follows a folder's name, such as " with 2 keys". An empty folder is stored as a key, but contains none.
+func (r *pageRequest) withKeys(folder string, names []string) string {
+	switch {
+	case r.hidden:
+		return " with the " + count(len(names), "key") + " that your token can read"
+	case len(names) == 1 && names[0] == folder:
+		return ""
+	}
+	return " with " + count(len(names), "key")
 }
 
 // apply carries out operations in as few transactions as possible. One has all of them, or none, take effect. If
 // there are several, those before a failure stay, and the error says so.
 func (r *pageRequest) apply(ops []keyOp, done string) error {
 	for from := 0; from < len(ops); {
-		to, size := from, 0
-		for to < len(ops) && to-from < maxOps && (to == from || int64(size+opSize(ops[to])) <= r.ui.cfg.MaxValue) {
-			size += opSize(ops[to])
-			to++
+		to, steps, size := from, 0, 0
+		for ; to < len(ops); to++ {
+			steps, size = steps+len(ops[to].expand()), size+opSize(ops[to])
+			if to > from && (steps > maxOps || int64(size) > r.ui.cfg.MaxValue) {
+				break
+			}
 		}
 		if _, err := r.transact(ops[from:to]); err != nil {
-			return interrupted(err, fmt.Sprintf("%d of %s were %s before that.", from, count(len(ops), "key"), done))
+			return interrupted(err, fmt.Sprintf("%d of %s were %s before that.", from, count(len(ops), "key"), done)+unconfirmed(err, done))
 		}
 		from = to
 	}
@@ -122,10 +143,18 @@ func interrupted(err error, before string) *Problem {
 	p := *explain(err)
 	var old *outdated
 	if errors.As(err, &old) {
-		p = Problem{Status: http.StatusConflict, Title: "Another client is writing here", Text: visibleName(old.keys[0]) + " was changed concurrently."}
+		p = Problem{Status: http.StatusConflict, Title: "Another client is writing here", Text: visibleName(old.key) + " was changed concurrently."}
 	}
-	p.Text += " " + before
+	p.Text = strings.TrimSuffix(p.Text, ".") + ". " + before
 	return &p
+}
+
+// unconfirmed returns a sentence to append if a failed transaction may still have been applied.
+func unconfirmed(err error, done string) string {
+	if e, ok := errors.AsType[*apiError](err); ok && e.status >= http.StatusInternalServerError {
+		return " The agent may have " + done + " some of the remaining keys without responding."
+	}
+	return ""
 }
 
 // opSize estimates what an operation adds to a transaction.

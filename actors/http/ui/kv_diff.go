@@ -11,6 +11,7 @@ type diffRow struct {
 	Left, Right         string
 	LeftOnly, RightOnly bool // the text of this side is not in the other one
 	Gap                 bool // lines that are alike are left out here
+	Flags               bool // the row compares the flags, not a line
 }
 
 // diffRows compares two values line by line. Values that are not text are compared as hexadecimal numbers. Lines

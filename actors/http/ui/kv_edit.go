@@ -2,6 +2,7 @@ package ui
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ type editView struct {
 	CRLF   bool // the lines end as on Windows; browsers send that for all texts
 	Max    string
 	Minify string // the value is JSON in one line, and is edited indented: "line" with an end of line, else "bare"
-	Base   string // the value that the user has begun with, in base64, for a merge
+	Base   string // the content that the user began with, for a merge: the value in base64, a space, and the flags
 
 	Written *wire.KeyVersion // the last write; nil: it is not remembered
 
@@ -57,69 +58,65 @@ func editKey(r *pageRequest) (any, error) {
 
 func (r *pageRequest) editForm(name string, e *wire.DirEntry) editView {
 	view := editView{Name: name, Entry: e, Max: size(int(r.ui.cfg.MaxValue))}
-	var stored []byte
+	stored := contentOf(e)
 	if e != nil {
-		stored, view.Index, view.Flags = e.Value, e.ModifyIndex, strconv.FormatUint(e.Flags, 10)
+		view.Index, view.Flags = e.ModifyIndex, strconv.FormatUint(e.Flags, 10)
 	}
-	view.Hex, view.CRLF = !editable(stored), bytes.Contains(stored, []byte("\r\n"))
-	view.Text, view.Base = string(readable(stored)), base64.StdEncoding.EncodeToString(stored)
-	switch {
-	case view.Hex:
-		view.Text, view.Base = hexLines(stored), ""
-	case !isMinified(stored):
-	case bytes.HasSuffix(stored, []byte("\n")):
-		view.Minify = "line"
-	default:
-		view.Minify = "bare"
-	}
+	view.Base = base64.StdEncoding.EncodeToString(stored.value) + " " + view.Flags
+	view.setValue(stored.value)
 	if r.http.Method == http.MethodPost {
 		r.retypeKey(&view, stored)
 	}
 	return view
 }
 
-// retypeKey puts what the user has sent into the form, and finds out what is wrong with it.
-func (r *pageRequest) retypeKey(view *editView, stored []byte) {
-	now := view.Index
-	view.Minify, view.Base = r.Typed("minify", ""), r.Typed("base", "")
-	view.Index = r.typedIndex() // if the key has changed since, saving it is a conflict
-	mine, err := r.typedValue()
-	view.Hex, view.CRLF = r.http.PostFormValue("hex") != "" || !editable(mine), r.http.PostFormValue("crlf") != ""
-	view.Flags = r.Typed("flags", view.Flags)
+// setValue fills in the fields from which typedValue restores a value byte for byte.
+func (v *editView) setValue(value []byte) {
+	v.Text, v.Hex, v.CRLF, v.Minify = string(readable(value)), !editable(value), bytes.Contains(value, []byte("\r\n")), ""
 	switch {
-	case err != nil:
-		view.Text = r.Typed("value", "")
-		return
-	case view.Hex:
-		view.Text = hexLines(mine)
-	case view.Minify != "":
-		view.Text = string(readable(mine))
+	case v.Hex:
+		v.Text, v.CRLF = hexLines(value), false
+	case !isMinified(value):
+	case bytes.HasSuffix(value, []byte("\n")):
+		v.Minify = "line"
 	default:
-		view.Text = string(mine)
+		v.Minify = "bare"
 	}
-	if r.problem != nil && r.problem.Status == http.StatusConflict && (view.Index != now || r.Typed("merge", "") != "") {
-		view.Theirs, view.Index, view.Diff = true, now, compare(stored, mine)
-		if merged := r.merged(view.Name, mine, stored); merged != nil && view.Entry != nil {
-			view.Merge = &merge{Theirs: compare(r.typedBase(), stored), Mine: compare(stored, merged)}
-			r.problem.Remedy = "The changes affect different lines, so they can be merged."
+}
+
+// retypeKey puts what the user has sent into the form, and finds out what is wrong with it.
+func (r *pageRequest) retypeKey(view *editView, stored content) {
+	now := view.Index
+	view.Index = r.typedIndex() // if the key has changed since, saving it is a conflict
+	view.Text, view.Flags, view.Base = strings.ReplaceAll(r.Typed("value", ""), "\r\n", "\n"), r.Typed("flags", view.Flags), r.Typed("base", "")
+	view.Hex, view.CRLF, view.Minify = r.Typed("hex", "") != "", r.Typed("crlf", "") != "", r.Typed("minify", "")
+	mine, err := r.typedContent()
+	if form := r.http.MultipartForm; form != nil && len(form.File) > 0 || !editable(mine.value) {
+		view.setValue(mine.value)
+	}
+	if r.Typed("merge", "") != "" {
+		view.Index = 0 // the text lacks the other client's changes, so saving it is still a conflict
+	}
+	if err != nil {
+		return
+	}
+	if r.problem != nil && r.problem.Status == http.StatusConflict && view.Index != now {
+		view.Theirs, view.Index, view.Diff = true, now, stored.changesTo(mine)
+		if merged, ok := mergeContents(view.Name, r.typedBase(), mine, stored); ok && view.Entry != nil && !merged.equal(mine) {
+			view.Merge = &merge{Theirs: r.typedBase().changesTo(stored), Mine: stored.changesTo(merged)}
+			r.problem.Remedy = "The changes do not overlap, so they can be merged."
 		}
 		return
 	}
-	view.Fault = findFault(expectedFormat(view.Name, stored, mine), mine)
+	view.Fault = findFault(expectedFormat(view.Name, stored.value, mine.value), mine.value)
 }
 
-// typedBase returns the value that the user has begun with. It is empty if the form does not have it.
-func (r *pageRequest) typedBase() []byte {
-	base, _ := base64.StdEncoding.DecodeString(r.http.PostFormValue("base")) // a damaged one matches neither value
+// typedBase returns the content that the user began with. It is empty if the form does not have it.
+func (r *pageRequest) typedBase() (base content) {
+	value, flags, _ := strings.Cut(r.http.PostFormValue("base"), " ")
+	base.value, _ = base64.StdEncoding.DecodeString(value) // a damaged one matches neither value
+	base.flags, _ = strconv.ParseUint(flags, 10, 64)
 	return base
-}
-
-// merged returns the value with the changes of the user and of another client, or nil.
-func (r *pageRequest) merged(name string, mine, theirs []byte) []byte {
-	if base := r.typedBase(); len(base) > 0 {
-		return mergeValues(name, base, mine, theirs)
-	}
-	return nil
 }
 
 // newKey shows the form for a key in a folder.
@@ -155,11 +152,7 @@ func updateKey(r *pageRequest) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	var before []byte
-	if e != nil {
-		before = e.Value
-	}
-	to, err := r.save(name, before, r.typedIndex())
+	to, err := r.save(name, e, r.typedIndex())
 	var old *outdated
 	if errors.As(err, &old) {
 		p := &Problem{
@@ -176,23 +169,21 @@ func updateKey(r *pageRequest) (string, error) {
 }
 
 // save checks what the user has typed, and writes it if the key has an index; 0: if there is no such key.
-func (r *pageRequest) save(name string, before []byte, index uint64) (string, error) {
-	value, err := r.typedValue()
+func (r *pageRequest) save(name string, stored *wire.DirEntry, index uint64) (string, error) {
+	mine, err := r.typedContent()
 	if err != nil {
 		return "", err
 	}
 	if r.http.PostFormValue("merge") != "" {
-		if value = r.merged(name, value, before); value == nil {
+		var ok bool
+		if mine, ok = mergeContents(name, r.typedBase(), mine, contentOf(stored)); !ok {
 			return "", &Problem{
-				Status: http.StatusConflict, Title: "The changes now conflict", Text: "Both change the same lines. Your changes have not been saved.",
+				Status: http.StatusConflict, Title: "The changes now conflict", Text: "Both change the same lines, or the flags. Your changes have not been saved.",
 				Remedy: "Overwrite the other version with yours, or keep it.",
 			}
 		}
 	}
-	flags, err := flagsOf(r)
-	if err != nil {
-		return "", err
-	}
+	value, before := mine.value, contentOf(stored).value
 	if err := r.checkSize(name, value); err != nil {
 		return "", err
 	}
@@ -202,11 +193,18 @@ func (r *pageRequest) save(name string, before []byte, index uint64) (string, er
 			Text: "Nothing was saved yet: " + f.Text + ".", Code: f.line(value), Remedy: "Fix it below, or save it anyway.",
 		}
 	}
-	if _, err := r.transact([]keyOp{{Verb: wire.KVCAS, Key: name, Value: value, Flags: flags, Index: index}}); err != nil {
+	if _, err := r.transact([]keyOp{setOp(name, mine, index, stored)}); err != nil {
 		return "", err
 	}
 	r.done("Saved " + visibleName(name))
 	return r.Key(name, kvRead), nil
+}
+
+// typedContent returns the value and the flags in a form. The value is also returned if the flags are invalid.
+func (r *pageRequest) typedContent() (content, error) {
+	value, err := r.typedValue()
+	flags, flagsErr := flagsOf(r)
+	return content{value, flags}, cmp.Or(err, flagsErr)
 }
 
 // typedValue returns the value that a form has: a file, hexadecimal numbers or a text.
@@ -221,8 +219,8 @@ func (r *pageRequest) typedValue() ([]byte, error) {
 	if r.http.PostFormValue("hex") != "" {
 		return parseHex(text)
 	}
-	if r.http.PostFormValue("crlf") == "" {
-		text = strings.ReplaceAll(text, "\r\n", "\n")
+	if text = strings.ReplaceAll(text, "\r\n", "\n"); r.http.PostFormValue("crlf") != "" { // a script may send either line ending
+		text = strings.ReplaceAll(text, "\n", "\r\n")
 	}
 	if how := r.http.PostFormValue("minify"); how != "" {
 		return minified([]byte(text), how == "line"), nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
@@ -18,6 +19,7 @@ const (
 // folderView is a folder, or what a search finds below it.
 type folderView struct {
 	Name    string // with a slash at the end; empty: all keys
+	Exists  bool   // it has keys, or is itself a key
 	Count   int    // keys below it
 	Deep    bool   // keys of all folders below it, in one list
 	Values  bool   // the search is also about values
@@ -46,13 +48,16 @@ func folder(r *pageRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	view.Count = len(names)
+	if view.Exists = len(names) > 0; !view.Exists && strings.ContainsRune(name, utf8.RuneError) {
+		return nil, r.noKey(name) // the name may stand for one that is not UTF-8
+	}
 	if len(names) > 0 && names[0] == name {
 		if err := r.entries(names[:1], func(e *wire.DirEntry) bool { view.Own = len(e.Value) > 0; return true }); err != nil {
 			return nil, err
 		}
 		names = names[1:]
 	}
+	view.Count = len(names)
 	rows, err := r.rows(&view, names)
 	if err != nil {
 		return nil, err
@@ -90,11 +95,13 @@ func level(prefix string, names []string) []kvRow {
 			keys = append(keys, kvRow{Path: name, Name: below})
 			continue
 		}
-		if last := len(folders) - 1; last >= 0 && folders[last].Name == below[:slash+1] {
-			folders[last].Count++
-			continue
+		folder := below[:slash+1]
+		if len(folders) == 0 || folders[len(folders)-1].Name != folder {
+			folders = append(folders, kvRow{Path: prefix + folder, Name: folder, Folder: true})
 		}
-		folders = append(folders, kvRow{Path: prefix + below[:slash+1], Name: below[:slash+1], Folder: true, Count: 1})
+		if below != folder {
+			folders[len(folders)-1].Count++
+		}
 	}
 	return slices.Concat(folders, keys)
 }

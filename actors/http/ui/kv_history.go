@@ -38,6 +38,7 @@ type historyView struct {
 	Values   bool              // the user may see earlier values
 	Unlisted string            // the prefix that the servers would have to list to keep earlier values; empty: they do, or it is not known
 	Index    uint64            // ModifyIndex of the key now; 0: it is deleted
+	Entry    *wire.DirEntry    // the key now; nil: it is deleted, or was not read
 
 	Chosen  *wire.KeyVersion
 	Before  *wire.KeyVersion // the version that it has replaced; nil: there was none, or it is not known
@@ -70,25 +71,27 @@ func keyHistory(r *pageRequest) (any, error) {
 	}
 	if at+1 < len(all) && !view.Chosen.Created {
 		view.Before = &all[at+1]
-		view.Changed = compare(view.Before.Value, view.Chosen.Value)
+		view.Changed = contentAt(view.Before).changesTo(contentAt(view.Chosen))
 	} else if view.Chosen.Created {
-		view.Changed = compare(nil, view.Chosen.Value)
+		view.Changed = content{}.changesTo(contentAt(view.Chosen))
 	}
 	if view.Restore = view.Before; at > 0 {
-		view.Restore, view.Undoes = view.Chosen, compare(all[0].Value, view.Chosen.Value)
+		view.Restore, view.Undoes = view.Chosen, contentAt(&all[0]).changesTo(contentAt(view.Chosen))
 	}
 	if view.Restore != nil && view.Restore.Deleted {
 		view.Restore = nil
 	}
 	e, err := r.entry(name) // locking changes the index without creating a version
 	if e != nil {
-		view.Index = e.ModifyIndex
+		view.Index, view.Entry = e.ModifyIndex, e
 	}
-	if (e == nil) != all[0].Deleted || e != nil && string(e.Value) != string(all[0].Value) {
+	if (e == nil) != all[0].Deleted || e != nil && !contentOf(e).equal(contentAt(&all[0])) {
 		view.Index = all[0].Index // it has changed between the two reads
 	}
 	return view, err
 }
+
+func contentAt(v *wire.KeyVersion) content { return content{v.Value, v.Flags} }
 
 // withoutHistory explains the error of servers that keep no history.
 func withoutHistory(err error) error {
@@ -109,7 +112,10 @@ func restoreKey(r *pageRequest) (string, error) {
 	if at < 0 {
 		return "", &Problem{Status: http.StatusConflict, Title: "This version is no longer kept", Text: "Newer changes have replaced it. Nothing was changed."}
 	}
-	_, err := r.transact([]keyOp{{Verb: wire.KVCAS, Key: name, Value: all[at].Value, Flags: all[at].Flags, Index: r.typedIndex()}})
+	e, err := r.entry(name)
+	if err == nil {
+		_, err = r.transact([]keyOp{setOp(name, contentAt(&all[at]), r.typedIndex(), e)})
+	}
 	var old *outdated
 	if errors.As(err, &old) {
 		return "", changedMeanwhile(name)

@@ -75,7 +75,7 @@ func TestKeyHistory(t *testing.T) {
 	h, sent := recorded(withVersions("CI"))
 	for target, want := range map[string]string{
 		"kv/k":                      `Changed <time|just now</time> by|>CI<|3 versions`,
-		"kv/k?do=history":           `oldest known|<del>  &#34;a&#34;: 2,|<ins>  &#34;a&#34;: 3,|flags from 4 to 0|name="index" value="10"|name="version" value="8"|Undo this change`,
+		"kv/k?do=history":           `oldest known|<del>  &#34;a&#34;: 2,|<ins>  &#34;a&#34;: 3,|Flags</b> <del>4</del>|Flags</b> <ins>0</ins>|name="index" value="10"|name="version" value="8"|Undo this change`,
 		"kv/k?do=history&version=2": `What restoring it would change|<ins>CI</ins>|name="version" value="2"|Restore this version`,
 		"kv/?do=changes":            `Recently changed or deleted|/kv/k?do=history">k<`,
 		"kv/k/edit":                 "id=\"meanwhile\" role=\"status\" data-index=\"10\"|just now by CI|name=\"base\"|{\n  &#34;a&#34;: 3,|value=\"bare\" checked",

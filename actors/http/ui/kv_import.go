@@ -1,21 +1,15 @@
 package ui
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lib/kvexport"
+	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/wire"
 )
-
-// exported is a key in the JSON of consul kv export.
-type exported struct {
-	Key   string `json:"key"`
-	Flags uint64 `json:"flags"`
-	Value []byte `json:"value"` // in base64
-}
 
 // exportFolder sends the keys of a folder as consul kv export writes them. It fails unless the export is complete.
 func exportFolder(r *pageRequest) (any, error) {
@@ -34,11 +28,14 @@ func exportFolder(r *pageRequest) (any, error) {
 			Remedy: "Log in with another token, or add this rule to one of your policies:", Code: fmt.Sprintf(`key_prefix %q { policy = "read" }`, name),
 		}
 	}
-	all := []exported{}
+	all, names := []kvexport.Entry{}, []string(nil)
 	for _, e := range found {
 		if strings.HasPrefix(e.Key, name) {
-			all = append(all, exported{e.Key, e.Flags, append([]byte{}, e.Value...)})
+			all, names = append(all, kvexport.Entry{Key: e.Key, Flags: e.Flags, Value: append([]byte{}, e.Value...)}), append(names, e.Key)
 		}
+	}
+	if err := r.checkUTF8(name, names); err != nil {
+		return nil, err
 	}
 	text, err := json.MarshalIndent(all, "", "\t")
 	if err != nil {
@@ -66,7 +63,6 @@ func (r *pageRequest) mayHideKeys(prefix string, listed int) (bool, error) {
 type importView struct {
 	Folder string
 	Max    string
-	Data   string // what was sent; empty: nothing yet
 	Plan   *importPlan
 }
 
@@ -76,7 +72,8 @@ type importPlan struct {
 	CountNew     int
 	CountChanged int
 	Same         int
-	Index        uint64 // the highest ModifyIndex of the keys that exist
+	Index        uint64 // a hash of the keys' ModifyIndex values
+	Data         string // the input without whitespace, so that the confirmation is not larger than the upload
 	ops          []keyOp
 }
 
@@ -86,22 +83,19 @@ func importForm(r *pageRequest) (any, error) {
 	if r.http.Method != http.MethodPost {
 		return view, nil
 	}
-	data, entries, err := r.importedKeys()
-	view.Data = string(data)
-	if err != nil {
-		return view, nil // the page says why already
+	var err error
+	if view.Plan, err = r.planImport(); err != nil && r.problem == nil {
+		r.problem = explain(err)
 	}
-	view.Plan, err = r.planImport(entries)
-	return view, err
+	return view, nil
 }
 
-// importKeys checks a file. When the user has seen what will be overwritten, it writes the keys.
+// importKeys writes the keys once the user has seen what will be overwritten.
 func importKeys(r *pageRequest) (string, error) {
-	_, entries, err := r.importedKeys()
-	if err != nil || r.http.PostFormValue("index") == "" {
-		return "", err
+	if r.http.PostFormValue("index") == "" {
+		return "", nil
 	}
-	plan, err := r.planImport(entries)
+	plan, err := r.planImport()
 	if err != nil {
 		return "", err
 	}
@@ -120,70 +114,62 @@ func importKeys(r *pageRequest) (string, error) {
 }
 
 // importedKeys reads the file or the text that the user has sent, and checks it.
-func (r *pageRequest) importedKeys() (data []byte, all []exported, err error) {
+func (r *pageRequest) importedKeys() (data []byte, all []kvexport.Entry, err error) {
 	if data, err = r.typedValue(); err != nil {
 		return nil, nil, err
 	}
-	wrong := &Problem{
-		Status: http.StatusUnprocessableEntity, Title: "This is not a KV export", Text: "Nothing was imported.",
-		Remedy: "Use the JSON from the Export link, or from this command:", Code: "consul kv export",
+	if data, err = textfile.Decode(data); err == nil {
+		all, err = kvexport.Parse(data)
 	}
-	if f := jsonFault(data); f != nil {
-		wrong.Text = fmt.Sprintf("Line %d, column %d: %s. Nothing was imported.", f.Line, f.Column, f.Text)
-		return data, nil, wrong
-	}
-	if err := json.Unmarshal(data, &all); err != nil {
-		wrong.Text = err.Error() + ". Nothing was imported."
-		return data, nil, wrong
-	}
-	seen := map[string]bool{}
-	for i, e := range all {
-		switch {
-		case e.Key == "":
-			wrong.Text = fmt.Sprintf("Entry %d has no key. Nothing was imported.", i+1)
-		case seen[e.Key]:
-			wrong.Text = fmt.Sprintf("The key %s appears twice. Nothing was imported.", visibleName(e.Key))
-		default:
-			if err := r.checkSize(e.Key, e.Value); err != nil {
-				return data, nil, err
-			}
-			seen[e.Key] = true
-			continue
+	if err != nil {
+		return nil, nil, &Problem{
+			Status: http.StatusUnprocessableEntity, Title: "This is not a KV export", Text: "Nothing was imported: " + err.Error() + ".",
+			Remedy: "Use the JSON from the Export link, or from this command:", Code: "consul kv export",
 		}
-		return data, nil, wrong
 	}
 	return data, all, nil
 }
 
-// planImport compares keys with those that exist.
-func (r *pageRequest) planImport(entries []exported) (*importPlan, error) {
+// planImport validates the submitted keys, and compares them with the stored ones.
+func (r *pageRequest) planImport() (*importPlan, error) {
+	data, entries, err := r.importedKeys()
+	if err != nil {
+		return nil, err
+	}
 	names := make([]string, len(entries))
 	for i, e := range entries {
+		if err := r.checkSize(e.Key, e.Value); err != nil {
+			return nil, err
+		}
 		names[i] = e.Key
 	}
 	now := map[string]*wire.DirEntry{}
 	if err := r.entries(names, func(e *wire.DirEntry) bool { now[e.Key] = e; return true }); err != nil {
 		return nil, err
 	}
-	p := &importPlan{}
+	p := &importPlan{Data: string(minified(data, false))}
 	for _, e := range entries {
-		op := keyOp{Verb: wire.KVCAS, Key: e.Key, Value: e.Value, Flags: e.Flags}
-		old, row := now[e.Key], kvRow{Path: e.Key, Name: e.Key}
+		old, row, next, index := now[e.Key], kvRow{Path: e.Key, Name: e.Key}, content{e.Value, e.Flags}, uint64(0)
+		if old != nil {
+			index = old.ModifyIndex
+		}
+		p.Index = p.Index*1_000_003 + index
 		switch {
 		case old == nil:
 			p.CountNew++
 			p.New = append(p.New, row)
-		case old.Flags == e.Flags && bytes.Equal(old.Value, e.Value):
+		case contentOf(old).equal(next):
 			p.Same++
-			p.Index = max(p.Index, old.ModifyIndex)
 			continue
 		default:
 			p.CountChanged++
 			row.Entry, row.First = old, beginning(old)
 			p.Changed = append(p.Changed, row)
-			p.Index, op.Index = max(p.Index, old.ModifyIndex), old.ModifyIndex
 		}
-		p.ops = append(p.ops, op)
+		p.ops = append(p.ops, setOp(e.Key, next, index, old))
+	}
+	if err := r.dryRun(p.ops); err != nil { // a key that the token cannot read looks new, but cannot be written
+		return nil, err
 	}
 	p.New, p.Changed = p.New[:min(len(p.New), maxNamed)], p.Changed[:min(len(p.Changed), maxNamed*10)]
 	return p, nil

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -98,7 +99,7 @@ func (v keyView) Size() string { return size(len(v.Value)) }
 // copyKey copies a key to another name, or moves it there.
 func copyKey(r *pageRequest) (string, error) {
 	_, name := kvTarget(r.http)
-	to, index, err := r.newName(), r.typedIndex(), error(nil)
+	to, index, err := r.renamedTo(name), r.typedIndex(), error(nil)
 	if to == "" || to == name {
 		return "", &Problem{Status: http.StatusBadRequest, Title: "Enter a different name", Text: "The key already has this name. Nothing was changed."}
 	}
@@ -118,7 +119,7 @@ func copyKey(r *pageRequest) (string, error) {
 	_, err = r.transact(ops)
 	var old *outdated
 	switch {
-	case errors.As(err, &old) && old.keys[0] == to:
+	case errors.As(err, &old) && old.key == to:
 		return "", &Problem{
 			Status: http.StatusConflict, Title: visibleName(to) + " already exists", Text: "Nothing was changed.",
 			Remedy: "Choose another name, or delete that key first.",
@@ -143,6 +144,26 @@ func changedMeanwhile(name string) error {
 // Consul.
 func (r *pageRequest) newName() string { return strings.TrimLeft(r.http.PostFormValue("name"), "/") }
 
+// NameField returns a name as a text field shows it. It is quoted as in Go if a browser would change it.
+func (*pageRequest) NameField(name string) string {
+	if !utf8.ValidString(name) || strings.ContainsAny(name, "\x00\r\n") {
+		return strconv.Quote(name)
+	}
+	return name
+}
+
+// renamedTo returns the name that the user has typed into a NameField. It keeps leading slashes only if the old name has one.
+func (r *pageRequest) renamedTo(from string) string {
+	to := r.http.PostFormValue("name")
+	if unquoted, err := strconv.Unquote(to); err == nil && r.NameField(from) != from {
+		to = unquoted
+	}
+	if strings.HasPrefix(from, "/") {
+		return to
+	}
+	return strings.TrimLeft(to, "/")
+}
+
 // typedIndex returns the ModifyIndex that a form was made for.
 func (r *pageRequest) typedIndex() uint64 {
 	index, _ := strconv.ParseUint(r.http.PostFormValue("index"), 10, 64) // 0 does not match a key that exists
@@ -165,7 +186,10 @@ func flagsOf(r *pageRequest) (uint64, error) {
 	if text == "" {
 		return 0, nil
 	}
-	flags, err := strconv.ParseUint(text, 0, 64)
+	flags, err := strconv.ParseUint(text, 10, 64)
+	if digits, isHex := strings.CutPrefix(text, "0x"); isHex {
+		flags, err = strconv.ParseUint(digits, 16, 64)
+	}
 	if err != nil {
 		return 0, &Problem{
 			Status: http.StatusBadRequest, Title: "The flags are not a number", Text: fmt.Sprintf("%q is not a number from 0 to 18446744073709551615. Nothing was saved.", text),

@@ -8,7 +8,54 @@ import (
 	"strings"
 
 	"github.com/rogpeppe/go-internal/diff"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
+
+// content is the part of a key that users edit.
+type content struct {
+	value []byte
+	flags uint64
+}
+
+// contentOf returns the content of a key, which may be nil.
+func contentOf(e *wire.DirEntry) content {
+	if e == nil {
+		return content{}
+	}
+	return content{e.Value, e.Flags}
+}
+
+func (c content) equal(other content) bool {
+	return c.flags == other.flags && bytes.Equal(c.value, other.value)
+}
+
+// changesTo compares the values and the flags.
+func (c content) changesTo(next content) []diffRow {
+	rows := compare(c.value, next.value)
+	if c.flags != next.flags {
+		rows = append(rows, diffRow{Left: fmt.Sprint(c.flags), Right: fmt.Sprint(next.flags), LeftOnly: true, RightOnly: true, Flags: true})
+	}
+	return rows
+}
+
+// mergeField returns the side that changed a field. It returns false if both changed it differently.
+func mergeField[T comparable](base, mine, theirs T) (T, bool) {
+	if mine == base {
+		return theirs, true
+	}
+	return mine, theirs == base || theirs == mine
+}
+
+// mergeContents merges two users' changes to a key. It returns false if they conflict.
+func mergeContents(name string, base, mine, theirs content) (content, bool) {
+	flags, ok := mergeField(base.flags, mine.flags, theirs.flags)
+	if value, whole := mergeField(string(base.value), string(mine.value), string(theirs.value)); whole {
+		return content{[]byte(value), flags}, ok
+	}
+	value := mergeValues(name, base.value, mine.value, theirs.value)
+	return content{value, flags}, ok && value != nil
+}
 
 // edit replaces lines of a text.
 type edit struct {
@@ -63,7 +110,7 @@ func mergeLines(base, mine, theirs string) (string, bool) {
 	return strings.TrimSuffix(out.String()+strings.Join(lines[at:], ""), "\n"), true
 }
 
-// mergeValues merges two users' changes to a key's value. It returns nil if they cannot be merged, or if the result equals mine.
+// mergeValues merges two users' changes to a key's value. It returns nil if they cannot be merged.
 func mergeValues(name string, base, mine, theirs []byte) []byte {
 	if !isText(base) || !isText(mine) || !isText(theirs) {
 		return nil
@@ -73,7 +120,7 @@ func mergeValues(name string, base, mine, theirs []byte) []byte {
 	if isMinified(mine) {
 		merged = minified(merged, bytes.HasSuffix(mine, []byte("\n")))
 	}
-	if !ok || bytes.Equal(merged, mine) || findFault(expectedFormat(name, theirs, merged), merged) != nil {
+	if !ok || findFault(expectedFormat(name, theirs, merged), merged) != nil {
 		return nil
 	}
 	return merged

@@ -10,6 +10,8 @@ import (
 // moveView is the form that renames or copies a folder.
 type moveView struct {
 	Name   string
+	With   string   // see withKeys
+	Index  uint64   // of the key list that the user sees
 	Count  int      // keys to move
 	Some   []kvRow  // the first of them
 	Locked []string // with them, the folder can only be copied
@@ -25,7 +27,7 @@ func askMoveFolder(r *pageRequest) (any, error) {
 	if len(names) == 0 {
 		return nil, r.noKey(name)
 	}
-	view := moveView{Name: name, Count: len(names)}
+	view := moveView{Name: name, With: r.withKeys(name, names), Index: r.readIndex(), Count: len(names)}
 	for _, key := range names[:min(len(names), maxNamed)] {
 		view.Some = append(view.Some, kvRow{Path: key, Name: key})
 	}
@@ -62,19 +64,19 @@ func moveFolder(r *pageRequest) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	m := &move{pageRequest: r, from: from, names: names, to: r.newName(), rename: r.http.PostFormValue("move") != ""}
+	m := &move{pageRequest: r, from: from, names: names, index: r.readIndex(), to: r.renamedTo(from), rename: r.http.PostFormValue("move") != ""}
 	if m.to != "" && !strings.HasSuffix(m.to, "/") {
 		m.to += "/"
 	}
-	all := count(len(m.names), "key")
-	for _, step := range []func() error{m.checkName, m.checkCount, m.checkKeys, m.checkTargets, m.checkRights, m.run} {
+	all := r.withKeys(from, names)
+	for _, step := range []func() error{m.checkName, m.checkSeen, m.checkKeys, m.checkTargets, m.checkWrites, m.run} {
 		if err := step(); err != nil {
 			return "", err
 		}
 	}
-	said := "Copied %s to %s with %s"
+	said := "Copied %s to %s%s"
 	if m.rename {
-		said = "Renamed %s to %s with %s"
+		said = "Renamed %s to %s%s"
 	}
 	r.done(fmt.Sprintf(said, visibleName(from), visibleName(m.to), all))
 	return r.Key(m.to, kvList), nil

@@ -2,10 +2,10 @@ package ui
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -18,10 +18,8 @@ type move struct {
 	from, to string // with a slash at the end
 	rename   bool   // delete the keys with the old names
 	names    []string
+	index    uint64 // of the list of names
 }
-
-// maxAsked is about how many keys one request asks for the rights of the user.
-const maxAsked = 100
 
 // target returns the new name of a key.
 func (m *move) target(name string) string { return m.to + name[len(m.from):] }
@@ -42,9 +40,9 @@ func (m *move) checkName() error {
 	return nil
 }
 
-// checkCount refuses to move another number of keys than the user was told.
-func (m *move) checkCount() error {
-	if m.http.PostFormValue("count") == strconv.Itoa(len(m.names)) {
+// checkSeen rejects a rename if any key has changed since the user saw the folder, and a copy if the number of keys has.
+func (m *move) checkSeen() error {
+	if m.http.PostFormValue("count") == strconv.Itoa(len(m.names)) && (!m.rename || m.index == m.typedIndex()) {
 		return nil
 	}
 	return &Problem{
@@ -55,15 +53,20 @@ func (m *move) checkCount() error {
 
 // checkKeys refuses a folder with keys that cannot be read, and to rename one with locked keys.
 func (m *move) checkKeys() error {
+	if err := m.checkUTF8(m.from, m.names); err != nil {
+		return err
+	}
+	var tooLarge error
 	found, locked := map[string]bool{}, []string(nil)
 	err := m.entries(m.names, func(e *wire.DirEntry) bool {
 		found[e.Key] = true
 		if e.Session != "" {
 			locked = append(locked, e.Key)
 		}
-		return true
+		tooLarge = m.checkSize(m.target(e.Key), e.Value)
+		return tooLarge == nil
 	})
-	if err != nil {
+	if err := cmp.Or(err, tooLarge); err != nil {
 		return err
 	}
 	if m.rename && len(locked) > 0 {
@@ -82,8 +85,8 @@ func (m *move) checkKeys() error {
 	}
 	return &Problem{
 		Status: http.StatusConflict, Title: count(len(missing), "key") + " cannot be read",
-		Text:   someNames(missing) + ". Another client just deleted them, you lack permission to read them, or their names are not UTF-8. Nothing was changed.",
-		Remedy: "Try again. Keys whose names are not UTF-8 can be moved on the command line:", Code: "consul kv -help",
+		Text:   someNames(missing) + ". Another client just deleted them, or you lack permission to read them. Nothing was changed.",
+		Remedy: "Try again.",
 	}
 }
 
@@ -139,32 +142,14 @@ func (m *move) checkTargets() error {
 	return nil
 }
 
-// checkRights refuses a change of which the user may make only a part.
-func (m *move) checkRights() error {
-	if !m.ui.cfg.ACLs {
-		return nil
+// checkWrites rejects a change of which the agent would accept only a part.
+func (m *move) checkWrites() error {
+	var all []keyOp
+	for _, name := range m.names {
+		ops, _ := m.ops(&wire.DirEntry{Key: name})
+		all = append(all, ops...)
 	}
-	for some := range slices.Chunk(m.names, maxAsked) {
-		var asked []right
-		for _, name := range some {
-			asked = append(asked, right{Resource: "key", Access: "write", Segment: m.target(name)})
-			if m.rename {
-				asked = append(asked, right{Resource: "key", Access: "write", Segment: name})
-			}
-		}
-		var answers []wire.ACLAuthorizationResponse
-		if err := m.write(http.MethodPost, &answers, asked, "/v1/internal/acl/authorize", ""); err != nil {
-			return err
-		}
-		for _, a := range answers {
-			if !a.Allow {
-				p := missingRight(a.Resource, a.Access, a.Segment)
-				p.Text += " Nothing was changed."
-				return p
-			}
-		}
-	}
-	return nil
+	return m.dryRun(all)
 }
 
 // someNames returns the first of several names of keys, and how many more there are.

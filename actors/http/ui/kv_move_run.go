@@ -1,9 +1,7 @@
 package ui
 
 import (
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -72,11 +70,7 @@ func (m *move) progress(moved []string, err error) string {
 		rest = rest[slices.Index(rest, moved[len(moved)-1])+1:]
 		text = fmt.Sprintf("%s %s: %s. Not %s: %s, %s.", count(len(moved), "key"), did, ends(moved), did, count(len(rest), "key"), ends(rest))
 	}
-	var answer *apiError
-	if errors.As(err, &answer) && answer.status >= http.StatusInternalServerError {
-		text += " The agent may have " + did + " some of these without responding."
-	}
-	return text + " Repeat the change for the rest."
+	return text + unconfirmed(err, did) + " Repeat the change for the rest."
 }
 
 // ends returns the first and the last of some names in their order.

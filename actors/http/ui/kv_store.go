@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -21,27 +23,47 @@ type keyOp struct {
 	Value []byte `json:",omitempty"`
 	Flags uint64 `json:",omitempty"`
 	Index uint64 `json:",omitempty"` // the ModifyIndex that the key must have; 0: there must be no such key
+
+	Session string `json:",omitempty"` // for a check-and-set: the session that holds the key
+}
+
+// expand returns the operations that the API needs for op. A check-and-set would reset the LockIndex of a locked key, which its holder
+// may use as a fencing token. Acquiring the lock again for the same session preserves it.
+func (op keyOp) expand() []keyOp {
+	if op.Session == "" {
+		return []keyOp{op}
+	}
+	op.Verb = wire.KVLock
+	return []keyOp{{Verb: wire.KVCheckIndex, Key: op.Key, Index: op.Index}, op}
+}
+
+// setOp returns a check-and-set that preserves the lock of the stored key, which may be nil.
+func setOp(name string, c content, index uint64, stored *wire.DirEntry) keyOp {
+	op := keyOp{Verb: wire.KVCAS, Key: name, Value: c.value, Flags: c.flags, Index: index}
+	if stored != nil && stored.ModifyIndex == index {
+		op.Session = stored.Session
+	}
+	return op
 }
 
 // outdated is the error of a transaction that found another version of a key than expected.
-type outdated struct{ keys []string }
+type outdated struct{ key string }
 
 // Error implements error.
-func (e *outdated) Error() string { return "changed by another client: " + strings.Join(e.keys, ", ") }
+func (e *outdated) Error() string { return "changed by another client: " + e.key }
 
 // transact carries out all operations, or none. Reads also go through a transaction if the agent refuses the
 // name in a path.
 func (r *pageRequest) transact(ops []keyOp) (wire.TxnResults, error) {
 	type txnOp struct{ KV keyOp }
-	body := make([]txnOp, len(ops))
-	for i, op := range ops {
+	var body []txnOp
+	for _, op := range ops {
 		if !utf8.ValidString(op.Key) {
-			return nil, &Problem{
-				Status: http.StatusBadRequest, Title: "This name requires the CLI", Text: "It is not valid UTF-8, so the browser cannot send it.",
-				Remedy: "Use the KV commands:", Code: "consul kv -help",
-			}
+			return nil, notUTF8(op.Key)
 		}
-		body[i].KV = op
+		for _, step := range op.expand() {
+			body = append(body, txnOp{step})
+		}
 	}
 	var reply wire.TxnResponse
 	var params []string
@@ -50,21 +72,62 @@ func (r *pageRequest) transact(ops []keyOp) (wire.TxnResults, error) {
 	}
 	err := r.write(http.MethodPut, &reply, body, "/v1/txn", "", params...)
 	var refused *apiError
-	if !errors.As(err, &refused) || refused.status != http.StatusConflict || json.Unmarshal([]byte(refused.text), &reply) != nil {
+	if !errors.As(err, &refused) || refused.status != http.StatusConflict || json.Unmarshal([]byte(refused.text), &reply) != nil || len(reply.Errors) == 0 {
 		return reply.Results, err
 	}
-	changed := &outdated{}
-	for _, e := range reply.Errors {
-		if !errors.Is(wire.RemoteError(e.What), errStaleIndex) {
-			status := http.StatusBadRequest
-			if errors.Is(wire.RemoteError(e.What), wire.ErrPermissionDenied) {
-				status = http.StatusForbidden
-			}
-			return nil, &apiError{method: refused.method, path: refused.path, status: status, text: e.What}
-		}
-		changed.keys = append(changed.keys, ops[e.OpIndex].Key)
+	first, status := reply.Errors[0], http.StatusBadRequest
+	switch cause, op := wire.RemoteError(first.What), body[first.OpIndex].KV; {
+	case errors.Is(cause, wire.ErrPermissionDenied):
+		status = http.StatusForbidden
+	case errors.Is(cause, errStaleIndex), op.Verb == wire.KVCheckIndex:
+		return nil, &outdated{op.Key}
 	}
-	return nil, changed
+	return nil, &apiError{method: refused.method, path: refused.path, status: status, text: first.What}
+}
+
+// errNoKeyName is the servers' error for an operation without a key.
+var errNoKeyName = wire.NewError("Must provide key")
+
+// dryRun returns an error if the agent would reject the name in an operation, or deny it. Each transaction ends with an invalid
+// operation, so the leader validates the others and writes nothing to the log.
+func (r *pageRequest) dryRun(ops []keyOp) error {
+	for some := range slices.Chunk(ops, maxOps-1) {
+		var names []keyOp
+		for _, op := range some {
+			names = append(names, keyOp{Verb: op.Verb, Key: op.Key})
+		}
+		if _, err := r.transact(append(names, keyOp{Verb: wire.KVGet})); err != nil && !errors.Is(err, errNoKeyName) {
+			return interrupted(err, "Nothing was changed.")
+		}
+	}
+	return nil
+}
+
+// checkUTF8 returns an error if a prefix, or a key listed under it, is not valid UTF-8. The API's JSON replaces invalid bytes with
+// U+FFFD, which a valid name can also contain.
+func (r *pageRequest) checkUTF8(prefix string, names []string) error {
+	if !utf8.ValidString(prefix) {
+		return notUTF8(prefix)
+	}
+	suspects := map[string]int{}
+	for _, name := range names {
+		if strings.ContainsRune(name, utf8.RuneError) {
+			suspects[name]++
+		}
+	}
+	sorted := slices.Sorted(maps.Keys(suspects))
+	err := r.entries(sorted, func(e *wire.DirEntry) bool { suspects[e.Key]--; return true })
+	if i := slices.IndexFunc(sorted, func(name string) bool { return suspects[name] > 0 }); err == nil && i >= 0 {
+		return notUTF8(sorted[i])
+	}
+	return err
+}
+
+func notUTF8(name string) *Problem {
+	return &Problem{
+		Status: http.StatusBadRequest, Title: "This name requires the CLI", Text: visibleName(name) + " is not valid UTF-8, so JSON cannot hold it. Nothing was changed.",
+		Remedy: "Use the KV commands, for example:", Code: "consul kv delete -recurse PREFIX\nconsul kv export -allow-partial PREFIX",
+	}
 }
 
 // entry reads a key. It returns nil if there is none.
@@ -83,6 +146,7 @@ func (r *pageRequest) entry(name string) (*wire.DirEntry, error) {
 		}
 		return nil, err
 	}
+	found[0].Key = name // JSON replaces bytes that are not UTF-8
 	return found[0], nil
 }
 

@@ -98,8 +98,7 @@ func findFault(f format, value []byte) *fault {
 }
 
 func jsonFault(value []byte) *fault {
-	var into any
-	err := json.Unmarshal(value, &into)
+	err := json.Unmarshal(value, new(json.RawMessage))
 	if err == nil {
 		return nil
 	}
@@ -175,7 +174,7 @@ func parseHex(text string) ([]byte, error) {
 	value, err := hex.DecodeString(strings.Join(strings.Fields(text), ""))
 	if err != nil {
 		return nil, &Problem{
-			Status: 400, Title: "Invalid hexadecimal value", Text: err.Error() + ". Nothing was saved.",
+			Status: 400, Title: "Invalid hexadecimal value", Text: "It has an odd number of digits, or a character other than 0-9 and a-f. Nothing was saved.",
 			Remedy: "Write each byte with two digits, such as 0a ff.",
 		}
 	}

@@ -107,6 +107,7 @@ func endingSession(r *pageRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.freeze()
 	return &sessionRow{found[0], locked[found[0].ID]}, nil
 }
 
