@@ -23,7 +23,8 @@ type sessionsView struct {
 // sessionRow is a session with the keys that it has locked.
 type sessionRow struct {
 	*wire.Session
-	Keys []string
+	Keys    []string
+	Unknown bool // the servers cannot list the locked keys
 }
 
 // Title returns the name of the session, or its ID.
@@ -68,7 +69,7 @@ func sessions(r *pageRequest) (any, error) {
 	var rows []*sessionRow
 	for _, s := range all {
 		if words.matches(slices.Concat([]string{s.Name, s.ID, s.Node}, s.CheckIDs(), locked[s.ID])...) {
-			rows = append(rows, &sessionRow{s, locked[s.ID]})
+			rows = append(rows, &sessionRow{Session: s, Keys: locked[s.ID]})
 		}
 	}
 	slices.SortStableFunc(rows, func(a, b *sessionRow) int {
@@ -104,11 +105,11 @@ func endingSession(r *pageRequest) (any, error) {
 		}
 	}
 	locked, err := r.locks()
-	if err != nil {
+	if err != nil && !wire.IsUnknownMethod(err) {
 		return nil, err
 	}
 	r.freeze()
-	return &sessionRow{found[0], locked[found[0].ID]}, nil
+	return &sessionRow{Session: found[0], Keys: locked[found[0].ID], Unknown: err != nil}, nil
 }
 
 // destroySession ends a session, unless it has locked other keys than those that the user was asked about.
@@ -127,6 +128,10 @@ func destroySession(r *pageRequest) (string, error) {
 	if err := r.write(http.MethodPut, nil, nil, "/v1/session/destroy/", s.ID); err != nil {
 		return "", err
 	}
-	r.done(fmt.Sprintf("Destroyed the session %s. It held %s.", s.Title(), count(len(s.Keys), "key")))
+	held := " It held " + count(len(s.Keys), "key") + "."
+	if s.Unknown {
+		held = ""
+	}
+	r.done("Destroyed the session " + s.Title() + "." + held)
 	return r.Link("sessions"), nil
 }
