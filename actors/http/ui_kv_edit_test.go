@@ -150,7 +150,7 @@ func TestRenameKeepsCharacters(t *testing.T) {
 
 		f = openKVForm(a, "kv?do=move&key="+url.QueryEscape(name+"/"))
 		typed := f.fields.Get("name")
-		at := strings.LastIndexByte(typed, '/')
+		at := max(strings.LastIndexByte(typed, '/'), 0)
 		f.send("name", typed[:at]+"2"+typed[at:], "move", "1")
 		wantKey(t, a, name+"2/new", "v", 0)
 	}

@@ -123,7 +123,7 @@ func TestSaveKey(t *testing.T) {
 		t.Errorf("the values are %q and %q", bin, win)
 	}
 
-	shows(t, "a mistake", submit(t, a, "/ui/dc1/kv/c.json/edit", "value", "{\r\n  x\r\n}"), 422, "line 2, column 3|  x\n  ^|  x\n}</textarea>|Save anyway")
+	shows(t, "a mistake", submit(t, a, "/ui/dc1/kv/c.json/edit", "value", "{\r\n  x\r\n}"), 422, "line 2, column 3|2:   x\n     ^|  x\n}</textarea>|Save anyway")
 	shows(t, "a long value", submit(t, a, page, "value", strings.Repeat("x", 1001)), 413, "1,001 bytes. The agent accepts 1,000 bytes|kv_max_value_size")
 	shows(t, "wrong flags", submit(t, a, page, "value", "x", "flags", "x"), 400, "The flags are not a number")
 	shows(t, "wrong numbers", submit(t, a, "/ui/dc1/kv/bin/edit", "value", "0g"), 400, "Invalid hexadecimal|0g</textarea>")

@@ -64,13 +64,18 @@ func askDeleteFolder(r *pageRequest) (any, error) {
 	if len(names) == 0 {
 		return nil, r.noKey(name)
 	}
-	view := deletionView{Name: name, Folder: true, With: r.withKeys(name, names), Count: len(names), Index: r.readIndex()}
+	index := r.readIndex()
+	return deletionView{Name: name, Folder: true, With: r.withKeys(name, names), Count: len(names), Index: index, Some: r.firstKeys(names)}, nil
+}
+
+// firstKeys returns the rows that a confirmation shows, and freezes the page.
+func (r *pageRequest) firstKeys(names []string) (rows []kvRow) {
 	for _, key := range names[:min(len(names), maxNamed)] {
-		view.Some = append(view.Some, kvRow{Path: key, Name: key})
+		rows = append(rows, kvRow{Path: key, Name: key})
 	}
 	r.freeze()
-	_ = r.preview(view.Some) // names are useful without their values
-	return view, nil
+	_ = r.preview(rows) // names are useful without their values
+	return rows
 }
 
 // deleteFolder deletes the keys of a folder if they are still those that the user has seen.

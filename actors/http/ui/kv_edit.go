@@ -190,7 +190,7 @@ func (r *pageRequest) save(name string, stored *wire.DirEntry, index uint64) (st
 	if f := findFault(expectedFormat(name, before, value), value); f != nil && r.http.PostFormValue("anyway") == "" {
 		return "", &Problem{
 			Status: http.StatusUnprocessableEntity, Title: fmt.Sprintf("The %s has a syntax error at line %d, column %d", f.Format, f.Line, f.Column),
-			Text: "Nothing was saved yet: " + f.Text + ".", Code: f.line(value), Remedy: "Fix it below, or save it anyway.",
+			Text: "Nothing was saved yet: " + f.Text + ".", Code: pointAt(string(value), f.Line, f.Column), Remedy: "Fix it below, or save it anyway.",
 		}
 	}
 	if _, err := r.transact([]keyOp{setOp(name, mine, index, stored)}); err != nil {

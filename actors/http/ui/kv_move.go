@@ -28,9 +28,6 @@ func askMoveFolder(r *pageRequest) (any, error) {
 		return nil, r.noKey(name)
 	}
 	view := moveView{Name: name, With: r.withKeys(name, names), Index: r.readIndex(), Count: len(names)}
-	for _, key := range names[:min(len(names), maxNamed)] {
-		view.Some = append(view.Some, kvRow{Path: key, Name: key})
-	}
 	locks, _ := r.locks() // not every server answers; the change looks at each key
 	for _, keys := range locks {
 		for _, key := range keys {
@@ -40,8 +37,7 @@ func askMoveFolder(r *pageRequest) (any, error) {
 		}
 	}
 	slices.Sort(view.Locked)
-	r.freeze()
-	_ = r.preview(view.Some) // names are useful without their values
+	view.Some = r.firstKeys(names)
 	return view, nil
 }
 

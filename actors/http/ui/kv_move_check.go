@@ -51,15 +51,14 @@ func (m *move) checkSeen() error {
 	}
 }
 
-// checkKeys refuses a folder with keys that cannot be read, and to rename one with locked keys.
+// checkKeys refuses a folder with keys that cannot be written again, and to rename one with locked keys.
 func (m *move) checkKeys() error {
 	if err := m.checkUTF8(m.from, m.names); err != nil {
 		return err
 	}
 	var tooLarge error
-	found, locked := map[string]bool{}, []string(nil)
+	var locked []string
 	err := m.entries(m.names, func(e *wire.DirEntry) bool {
-		found[e.Key] = true
 		if e.Session != "" {
 			locked = append(locked, e.Key)
 		}
@@ -74,20 +73,7 @@ func (m *move) checkKeys() error {
 		p.Text += " Nothing was changed."
 		return p
 	}
-	var missing []string
-	for _, name := range m.names {
-		if !found[name] {
-			missing = append(missing, name)
-		}
-	}
-	if len(missing) == 0 {
-		return nil
-	}
-	return &Problem{
-		Status: http.StatusConflict, Title: count(len(missing), "key") + " cannot be read",
-		Text:   someNames(missing) + ". Another client just deleted them, or you lack permission to read them. Nothing was changed.",
-		Remedy: "Try again.",
-	}
+	return nil
 }
 
 // lockedProblem explains why a folder with locked keys keeps its name.

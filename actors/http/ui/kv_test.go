@@ -113,10 +113,6 @@ func TestFaults(t *testing.T) {
 			t.Errorf("%s with %q: %s, want %s", tt.name, tt.value, got, tt.want)
 		}
 	}
-	f := fault{Line: 2, Column: 3}
-	if got := f.line([]byte("one\n\ttwo\n")); got != " two\n  ^" {
-		t.Errorf("the place is shown as %q", got)
-	}
 }
 
 func TestDiff(t *testing.T) {

@@ -108,9 +108,7 @@ func jsonFault(value []byte) *fault {
 	if errors.As(err, &syntax) && !strings.HasPrefix(f.Text, "unexpected end") {
 		at = int(syntax.Offset) - 1
 	}
-	before := value[:min(max(at, 0), len(value))]
-	f.Line = bytes.Count(before, []byte("\n")) + 1
-	f.Column = utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]) + 1
+	f.Line, f.Column = placeOf(string(value), at)
 	return f
 }
 
@@ -132,19 +130,6 @@ func yamlFault(value []byte) *fault {
 		f.Line, f.Column = lines, utf8.RuneCount(value[bytes.LastIndexByte(value, '\n')+1:])+1
 	}
 	return f
-}
-
-// line returns a line of a value with a mark below a column.
-func (f *fault) line(value []byte) string {
-	lines := bytes.Split(value, []byte("\n"))
-	if f.Line > len(lines) {
-		return ""
-	}
-	const around = 60 // characters on each side
-	text := []rune(strings.ReplaceAll(strings.TrimSuffix(string(lines[f.Line-1]), "\r"), "\t", " "))
-	column := min(f.Column-1, len(text))
-	from, to := max(column-around, 0), min(column+around, len(text))
-	return string(text[from:to]) + "\n" + strings.Repeat(" ", column-from) + "^"
 }
 
 // editable reports that a form returns a text as it is. Browsers send all ends of lines alike.
