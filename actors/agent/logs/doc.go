@@ -10,7 +10,7 @@
 // waits for the actor, even if the actor is slow or does not run.
 //
 // The actor owns the recent entries and the subscriptions. The recent entries are the
-// last 512 from DEBUG upwards, as many as Consul's agent keeps. Lines about single requests are among them
+// last 512 of each level from DEBUG upwards. Lines about single requests are among them
 // only while somebody reads the log at that level (Heard). A subscription may also ask for TRACE. A subscriber that reads too slowly loses entries and receives their
 // number.
 //

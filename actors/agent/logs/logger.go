@@ -45,7 +45,7 @@ func NewLogger(o Options) (*zap.Logger, *Control) {
 	if o.Syslog != nil {
 		c.sink.outs = append(c.sink.outs, &output{entries: o.Syslog})
 	}
-	c.queue.entries.size = queueSize
+	c.queue.entries = newLevelRings(queueSize)
 	c.level.Store(int32(o.Level))
 	c.subscribers.Store(noSubscribers)
 	c.updateFloor()

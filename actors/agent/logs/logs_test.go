@@ -275,13 +275,37 @@ func TestQueueOverflow(t *testing.T) {
 			b.log.Warn("w")
 			b.log.Info("i") // below the level of the subscriber
 		}
-		for range queueSize {
-			b.log.Debug("d")
+		for range queueSize - 1 {
+			b.log.Warn("later")
+			b.log.Info("i")
 		}
 		b.control.attach(b.at)
 		b.log.Warn("end")
-		if got := texts(sub.Entries); got != "end+7" {
-			t.Errorf("received %q, want end+7", got)
+		if got, _, _ := strings.Cut(texts(sub.Entries), " "); got != "later+7" {
+			t.Errorf("first received %q, want later+7", got)
+		}
+	})
+}
+
+func TestDebugLinesDoNotPushOutOthers(t *testing.T) {
+	inBubble(t, func(t *testing.T, b *bench) {
+		for _, subscribed := range []bool{false, true} { // the lines wait in the queue, or among the recent entries
+			b.log.Error("e")
+			b.log.Info("i")
+			b.log.Warn("w")
+			for range 2 * queueSize {
+				b.log.Debug("d")
+			}
+			want := "before the actor|e|i|w"
+			if subscribed {
+				want += "|e|i|w"
+			}
+			if got := recent(b.subscribe(t, zapcore.InfoLevel)); got != want {
+				t.Errorf("recent at INFO: %q, want %q", got, want)
+			}
+			if got := recent(b.subscribe(t, zapcore.DebugLevel)); got != want+strings.Repeat("|d", recentSize) {
+				t.Errorf("recent at DEBUG: %.80q and %d bytes, want the latest %d debug lines last", got, len(got), recentSize)
+			}
 		}
 	})
 }

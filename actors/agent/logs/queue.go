@@ -1,13 +1,14 @@
 package logs
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ask"
 )
 
-// queueSize is the number of entries that can wait for the actor: as many as the
+// queueSize is the number of entries of each level that can wait for the actor: as many as the
 // actor keeps, and room for a burst.
 const queueSize = 4 * recentSize
 
@@ -20,14 +21,15 @@ func (*entriesWaiting) IgnoreDeadLetterLogging() {}
 
 // A queue holds entries between the goroutines that log and the actor. Adding an
 // entry never waits for the actor, since the lock is only held while an entry is
-// copied. If the queue is full, the oldest entry is dropped.
+// copied. If the queue is full, the oldest entry of the same level is dropped.
 //
 // The actor is notified once for many entries, and only while it has subscribers. Without
 // subscribers the entries stay in the queue.
 type queue struct {
 	mu      sync.Mutex
 	seq     uint64
-	entries ring
+	taken   uint64 // seq at the last take
+	entries levelRings
 	lost    levelCounts // dropped since the last take
 
 	to             ask.Address // the actor; the zero address while it does not run
@@ -40,7 +42,7 @@ func (q *queue) put(e messages.LogEntry) {
 	q.mu.Lock()
 	q.seq++
 	e.Seq = q.seq
-	if dropped, full := q.entries.push(e); full {
+	if dropped, full := q.entries[levelIndex(e.Level)].push(e); full {
 		q.lost.add(dropped.Level)
 	}
 	notify, to := q.mustNotify(), q.to
@@ -53,7 +55,7 @@ func (q *queue) put(e messages.LogEntry) {
 // mustNotify reports whether the caller must send entriesWaiting to the actor. It
 // returns true once until the actor has read the queue.
 func (q *queue) mustNotify() bool {
-	if !q.hasSubscribers || q.notified || len(q.entries.entries) == 0 || q.to == (ask.Address{}) {
+	if !q.hasSubscribers || q.notified || q.taken == q.seq || q.to == (ask.Address{}) {
 		return false
 	}
 	q.notified = true
@@ -64,10 +66,14 @@ func (q *queue) mustNotify() bool {
 // before.
 func (q *queue) take(dst []messages.LogEntry) ([]messages.LogEntry, levelCounts) {
 	q.mu.Lock()
-	defer q.mu.Unlock()
 	lost := q.lost
-	q.lost, q.notified = levelCounts{}, false
-	return q.entries.drain(dst), lost
+	q.lost, q.notified, q.taken = levelCounts{}, false, q.seq
+	for i := range q.entries {
+		dst = q.entries[i].drain(dst)
+	}
+	q.mu.Unlock()
+	slices.SortFunc(dst, bySeq)
+	return dst, lost
 }
 
 // attach sets the address of the actor. The zero address means that the actor does

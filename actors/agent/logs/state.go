@@ -1,6 +1,7 @@
 package logs
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -9,8 +10,7 @@ import (
 )
 
 const (
-	// recentSize is the number of recent entries that a new subscriber receives. Consul's
-	// agent keeps as many for `consul monitor`.
+	// recentSize is the number of recent entries of each level that a new subscriber receives.
 	recentSize = 512
 
 	// maxSubscribers limits the number of subscriptions.
@@ -24,7 +24,7 @@ const (
 // state holds the recent entries and the subscribers, and the rules about both. It knows
 // subscribers by their IDs; the actor has their channels.
 type state struct {
-	recent      ring
+	recent      levelRings
 	subscribers []*subscriber // in the order of their IDs
 }
 
@@ -35,7 +35,7 @@ type subscriber struct {
 	lost  int // entries lost since the last one that it received
 }
 
-func newState() *state { return &state{recent: ring{size: recentSize}} }
+func newState() *state { return &state{recent: newLevelRings(recentSize)} }
 
 // subscribe adds a subscriber and returns the recent entries from its level upwards. It
 // returns an error if there are too many subscribers.
@@ -45,11 +45,10 @@ func (s *state) subscribe(id uint64, level messages.LogLevel) ([]messages.LogEnt
 	}
 	s.subscribers = append(s.subscribers, &subscriber{id: id, level: level})
 	var recent []messages.LogEntry
-	for e := range s.recent.all() {
-		if e.Level >= level {
-			recent = append(recent, e)
-		}
+	for i := levelIndex(level); i < len(s.recent); i++ {
+		recent = slices.AppendSeq(recent, s.recent[i].all())
 	}
+	slices.SortFunc(recent, bySeq)
 	return recent, nil
 }
 
@@ -74,7 +73,7 @@ func (s *state) lowest() (level messages.LogLevel, subscribers bool) {
 // lost too many entries and returns their IDs.
 func (s *state) add(e messages.LogEntry, offer func(id uint64, u messages.LogUpdate) bool) (removed []uint64) {
 	if e.Level > messages.TraceLevel {
-		s.recent.push(e)
+		s.recent[levelIndex(e.Level)].push(e)
 	}
 	for _, r := range s.subscribers {
 		if e.Level < r.level {
@@ -140,6 +139,18 @@ func (r *ring) drain(dst []messages.LogEntry) []messages.LogEntry {
 	r.entries, r.next = r.entries[:0], 0
 	return dst
 }
+
+// levelRings holds a ring for each level, so that debug lines never push out warnings or errors.
+type levelRings [len(levelCounts{})]ring
+
+func newLevelRings(size int) (rings levelRings) {
+	for i := range rings {
+		rings[i].size = size
+	}
+	return rings
+}
+
+func bySeq(a, b messages.LogEntry) int { return cmp.Compare(a.Seq, b.Seq) }
 
 // levelCounts is a number of entries for each level: trace, debug, info, warn, err.
 type levelCounts [5]int
