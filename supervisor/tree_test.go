@@ -57,7 +57,8 @@ func TestActorLists(t *testing.T) {
 		}
 		var listed []string
 		for _, match := range row.FindAllStringSubmatch(string(text), -1) {
-			listed = append(listed, match[1]+": "+match[2])
+			purpose, _, _ := strings.Cut(match[2], ", on port") // only the documentation may name the default, because agents can use other ports
+			listed = append(listed, match[1]+": "+purpose)
 		}
 		for _, b := range []*builder{server, client} {
 			var built []string

@@ -57,7 +57,7 @@ import (
 const Name = "dns"
 
 // Purpose describes the actor to operators.
-const Purpose = "the DNS listener, on port 8600"
+const Purpose = "the DNS listener"
 
 // New returns the producer of a DNS listener.
 func New(cfg Config) actor.Producer {

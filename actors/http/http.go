@@ -39,7 +39,7 @@ import (
 const Name = "http"
 
 // Purpose describes the actor to operators.
-const Purpose = "the HTTP listener, on port 8500"
+const Purpose = "the HTTP listener"
 
 // New returns the producer of an HTTP listener.
 func New(cfg Config) actor.Producer {

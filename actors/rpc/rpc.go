@@ -43,7 +43,7 @@ import (
 const Name = "rpc"
 
 // Purpose describes the actor to operators.
-const Purpose = "the RPC listener for the CLI, on port 8400"
+const Purpose = "the RPC listener for the CLI"
 
 // The defaults of Config.
 const (

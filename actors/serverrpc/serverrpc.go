@@ -52,7 +52,7 @@ import (
 const Name = "serverrpc"
 
 // Purpose describes the actor to operators.
-const Purpose = "the RPC listener for other agents, on port 8300"
+const Purpose = "the RPC listener for other agents"
 
 // The defaults of Config.
 const (

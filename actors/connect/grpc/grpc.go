@@ -49,7 +49,7 @@ import (
 const Name = "grpc"
 
 // Purpose describes the actor to operators.
-const Purpose = "the gRPC and xDS listener, on ports 8502 and 8503"
+const Purpose = "the gRPC and xDS listener"
 
 // retryInterval is the delay between attempts to bind an address that is in use.
 const retryInterval = 10 * time.Second
