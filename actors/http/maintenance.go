@@ -26,9 +26,17 @@ func catalogMaintenance(r *request) (*answer, error) {
 			return nil, newError(http.StatusBadRequest, "Invalid duration: use a value such as 30m or 2h")
 		}
 	}
+	if text := r.param("until"); text != "" {
+		if args.Until, err = time.Parse(time.RFC3339, text); err != nil || args.Duration != 0 || !args.Until.After(time.Now()) {
+			return nil, newError(http.StatusBadRequest, "Invalid until: use a future time such as 2030-01-02T15:04:05Z, and omit duration")
+		}
+		args.Duration = max(time.Until(args.Until), 1) // for a leader that runs an earlier release
+	}
 	err = dispatch.Do(r.Context(), r.access(), operations.Maintenance, args, new(struct{}))
 	if errors.Is(err, operations.ErrUnknownNode) || errors.Is(err, endpoint.ErrUnknownService) {
 		err = newError(http.StatusNotFound, err.Error())
+	} else if errors.Is(err, operations.ErrInvalidMaintenance) {
+		err = newError(http.StatusBadRequest, wire.TextFrom(err, operations.ErrInvalidMaintenance))
 	}
 	return emptyAnswer, err
 }

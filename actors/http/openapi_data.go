@@ -12,7 +12,7 @@ func catalogOperations() []openapi.Operation {
 		{Request: "PUT /v1/catalog/deregister", ID: "catalogDeregister", Summary: "Remove a node, service or check from the catalog",
 			Permission: "node:write or service:write", Body: openapi.JSON[wire.DeregisterRequest](), Response: openapi.JSON[bool]()},
 		{Request: "PUT /v1/catalog/maintenance/{node}", ID: "setCatalogMaintenance", Summary: "Turn maintenance mode on or off for any node or instance",
-			Permission: "node:write or service:write", Query: "dc enable reason duration maintenance.service", Other: notFoundText()},
+			Permission: "node:write or service:write", Query: "dc enable reason duration until maintenance.service", Other: notFoundText()},
 		{Request: "GET /v1/catalog/datacenters", ID: "listDatacenters", Summary: "List the datacenters, nearest first",
 			Permission: "none", Query: "cached", Response: openapi.JSON[[]string]()},
 		{Request: "GET /v1/catalog/nodes", ID: "listNodes", Summary: "List the nodes",

@@ -22,6 +22,7 @@ type MaintenanceRequest struct {
 	Enable     bool
 	Reason     string
 	Duration   time.Duration // 0: until disabled
+	Until      time.Time     // the exact end, which overrides Duration at leaders that know this field. Optional.
 	WriteRequest
 }
 
@@ -58,19 +59,22 @@ func (c *HealthCheck) MarksMaintenance() bool {
 // Consul version stores and shows them.
 type MaintenanceTerms struct {
 	Author     string    // may be empty
-	Begin, End time.Time // End is zero if the maintenance does not expire
+	Begin, End time.Time // Begin is zero if it is unknown, and End if the maintenance does not expire
 }
 
 // String returns the terms as lines: "Since: 2026-01-02T03:04:05Z", "Until: …" and "By: …".
 func (t MaintenanceTerms) String() string {
-	text := "Since: " + t.Begin.UTC().Format(time.RFC3339)
+	text := ""
+	if !t.Begin.IsZero() {
+		text = "Since: " + t.Begin.UTC().Format(time.RFC3339)
+	}
 	if !t.End.IsZero() {
 		text += "\nUntil: " + t.End.UTC().Format(time.RFC3339)
 	}
 	if t.Author != "" {
 		text += "\nBy: " + strings.Join(strings.Fields(t.Author), " ")
 	}
-	return text
+	return strings.TrimSpace(text)
 }
 
 // ParseMaintenanceTerms parses the output of MaintenanceTerms.String. Missing fields stay zero.

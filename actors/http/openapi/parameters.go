@@ -110,6 +110,7 @@ func queryParameters() map[string]parameter { //nolint:funlen // a table
 		"enable":                  flag("Turns maintenance mode on or off.").required(),
 		"reason":                  text("The reason for the maintenance."),
 		"duration":                text("Ends the maintenance after this duration, such as `30m`."),
+		"until":                   text("Ends the maintenance at this time, in RFC 3339 format. It replaces `duration`."),
 		"maintenance.service":     text("The ID of an instance on the node. The default is the whole node."),
 		"history.service":         text("Selects one service."),
 		"stream.service":          texts("Selects services by name. Each value may be a comma-separated list. The default is all services."),

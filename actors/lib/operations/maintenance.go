@@ -3,7 +3,6 @@ package operations
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"time"
@@ -25,6 +24,9 @@ type Orders struct {
 
 // ErrUnknownNode is returned by Maintenance for a node that is not in the catalog.
 var ErrUnknownNode = wire.NewError("Unknown node")
+
+// ErrInvalidMaintenance is returned by Maintenance for a request that can never succeed.
+var ErrInvalidMaintenance = wire.NewError("Invalid maintenance")
 
 // Maintenance enables or disables maintenance mode for any node or instance. Consul has no such method. The leader executes it:
 //
@@ -55,7 +57,7 @@ func maintenance(ctx context.Context, a dispatch.Access, args *wire.MaintenanceR
 	_, before := view.NodeCheck(nil, args.Node, wire.MaintenanceID(args.ServiceID))
 	_, agent := view.NodeCheck(nil, args.Node, wire.SerfCheckID)
 	check := wire.MaintenanceCheck(args.ServiceID, args.Reason)
-	check.Output = maintenanceTerms(a, args).String()
+	check.Output = maintenanceTerms(a, args, before).String()
 	switch {
 	case !args.Enable && before == nil:
 		return nil
@@ -100,20 +102,23 @@ func checkMaintenance(a dispatch.Access, args *wire.MaintenanceRequest) error {
 	case args.ServiceID != "" && service == nil:
 		return fmt.Errorf("%w %q on node %q", endpoint.ErrUnknownService, args.ServiceID, args.Node)
 	case args.ServiceID == wire.ConsulServiceID:
-		return errors.New("the consul service cannot be put into maintenance; use node maintenance instead")
+		return fmt.Errorf("%w: the consul service cannot be put into maintenance; use node maintenance instead", ErrInvalidMaintenance)
 	case args.Duration < 0 || len(args.Reason) > maxReason:
-		return fmt.Errorf("the maintenance duration must not be negative, and the reason is limited to %d bytes", maxReason)
+		return fmt.Errorf("%w: the duration must not be negative, and the reason is limited to %d bytes", ErrInvalidMaintenance, maxReason)
 	}
 	return nil
 }
 
-func maintenanceTerms(a dispatch.Access, args *wire.MaintenanceRequest) wire.MaintenanceTerms {
+// maintenanceTerms keeps the start and the author of a maintenance that is already in effect.
+func maintenanceTerms(a dispatch.Access, args *wire.MaintenanceRequest, before *wire.HealthCheck) wire.MaintenanceTerms {
 	terms := wire.MaintenanceTerms{Begin: time.Now()}
-	if args.Duration > 0 {
-		terms.End = terms.Begin.Add(args.Duration)
-	}
-	if t := a.Agent().View().ACLTokenBySecret(nil, args.Token); t != nil {
+	if before != nil && before.MarksMaintenance() {
+		terms = wire.ParseMaintenanceTerms(before.Output)
+	} else if t := a.Agent().View().ACLTokenBySecret(nil, args.Token); t != nil {
 		terms.Author = cmp.Or(t.Label(), t.AccessorID)
+	}
+	if terms.End = args.Until; terms.End.IsZero() && args.Duration > 0 {
+		terms.End = time.Now().Add(args.Duration)
 	}
 	return terms
 }

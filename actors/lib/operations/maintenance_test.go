@@ -50,7 +50,7 @@ func TestMaintenanceNamesLoginUser(t *testing.T) {
 	}
 	args := new(wire.MaintenanceRequest)
 	args.SetTokenSecret("s")
-	if got := maintenanceTerms(dispatch.New(dispatch.Config{View: store.View}).As(acl.Token("s")), args).Author; got != "alice (token created via login)" {
+	if got := maintenanceTerms(dispatch.New(dispatch.Config{View: store.View}).As(acl.Token("s")), args, nil).Author; got != "alice (token created via login)" {
 		t.Errorf("the author is %q", got)
 	}
 }
