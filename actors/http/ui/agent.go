@@ -2,12 +2,11 @@ package ui
 
 import (
 	"encoding/json"
-	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // agentPages are the pages of the section Agent.
@@ -32,7 +31,7 @@ type agentView struct {
 	DebugConfig map[string]any
 	Stats       struct{ Build map[string]string }
 
-	Maintenance *wire.HealthCheck // nil: the node is in use
+	Maintenance upkeep
 	Actors      []messages.ActorInfo
 }
 
@@ -113,11 +112,11 @@ func agent(r *pageRequest) (any, error) {
 	if err := r.read(view, "/v1/agent/self", ""); err != nil {
 		return nil, err
 	}
-	checks := map[string]*wire.HealthCheck{}
-	if err := r.read(&checks, "/v1/agent/checks", ""); err != nil {
+	checks, err := r.ownChecks()
+	if err != nil {
 		return nil, err
 	}
-	view.Maintenance = checks[wire.NodeMaint]
+	view.Maintenance = r.Maintenance(view.Config.NodeName, "", "", checks)
 	if err := r.read(&view.Actors, "/v1/agent/actors", ""); err != nil {
 		return nil, err
 	}
@@ -127,13 +126,17 @@ func agent(r *pageRequest) (any, error) {
 
 // maintain takes the node of this agent out of use, or back into use.
 func maintain(r *pageRequest) (string, error) {
-	enable, text := r.http.PostFormValue("enable"), "The node is in maintenance. Its services are excluded from discovery."
-	if enable != "true" {
-		enable, text = "false", "The node is back in service."
+	checks, err := r.ownChecks()
+	u, enable := r.Maintenance("this node", "", "", checks), r.http.PostFormValue("enable") == "true"
+	if err == nil {
+		err = r.checkMaintenance(u)
 	}
-	if err := r.write(http.MethodPut, nil, nil, "/v1/agent/maintenance", "", "enable", enable, "reason", r.http.PostFormValue("reason")); err != nil {
+	if err != nil {
 		return "", err
 	}
-	r.done(text)
+	if err := r.writeHere("/v1/agent/maintenance", "", "enable", strconv.FormatBool(enable), "reason", r.http.PostFormValue("reason")); err != nil {
+		return "", err
+	}
+	r.done(u.event(enable))
 	return r.Link("agent"), nil
 }

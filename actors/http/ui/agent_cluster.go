@@ -32,6 +32,7 @@ func membersPage(r *pageRequest) (any, error) {
 type serversView struct {
 	Peers     *peers
 	Autopilot *autopilotRules // nil: the user may not see it, or there is no leader
+	StatusErr error           // why the status could not confirm the servers' states
 }
 
 // autopilotRules says when autopilot finds a server healthy, and what it does with the others.
@@ -48,6 +49,9 @@ func serversPage(r *pageRequest) (any, error) {
 	if view.Peers, err = r.peers(members); err != nil {
 		return nil, err
 	}
+	status, statusErr := r.status()
+	view.Peers.applyStatus(&status)
+	view.StatusErr = statusErr
 	if r.read(&view.Autopilot, "/v1/operator/autopilot/configuration", "") != nil {
 		view.Autopilot = nil
 	}

@@ -78,7 +78,7 @@ func leavePage(r *pageRequest) (any, error) {
 			continue
 		}
 		view.Voters++
-		if !s.Healthy || s.Member != "" && s.Member != string(messages.MemberAlive) {
+		if s.State == wire.HealthCritical || s.Member != "" && s.Member != string(messages.MemberAlive) {
 			view.Missing++
 		}
 	}

@@ -248,7 +248,7 @@ func TestAgent(t *testing.T) {
 		`<h1>web|server|1.19.2|HTTP|tcp://127.0.0.1:8500, web|ACLs|off|All settings|2 restarts of its actors|Begin the maintenance`)
 	inOrder(t, get(h, "/ui/dc1/agent/members").Body.String(), `aria-current="page">Members|failed|>web<|server|10.0.0.1:8301|1.19.2|alive`)
 	inOrder(t, get(h, "/ui/dc1/agent/members?filter=client").Body.String(), `No member matches`)
-	inOrder(t, get(h, "/ui/dc1/agent/servers").Body.String(), `2 voters|failure tolerance 1 server|>lead<|>web<|Autopilot|200ms`)
+	inOrder(t, get(h, "/ui/dc1/agent/servers").Body.String(), `2 voters|failure tolerance none|>lead<|>web<|Autopilot|200ms`)
 	staysText(t, get(handler(agents(hostile)), "/ui/dc1/agent/members").Body.String())
 	staysText(t, get(handler(agents(hostile)), "/ui/dc1/agent").Body.String())
 	if got := get(h, "/ui/dc2/agent"); got.Header().Get("Location") != "/ui/dc2/overview" {
@@ -262,7 +262,7 @@ func TestAgent(t *testing.T) {
 	if last := api.asked[len(api.asked)-1].URL.Query(); last.Get("enable") != "true" || last.Get("reason") != "new disks" {
 		t.Errorf("the API was asked for the maintenance %v", last)
 	}
-	api.answers["/v1/agent/checks"] = map[string]*wire.HealthCheck{wire.NodeMaint: {Notes: "new disks"}}
+	api.answers["/v1/agent/checks"] = map[string]*wire.HealthCheck{wire.NodeMaint: wire.MaintenanceCheck("", "new disks")}
 	inOrder(t, get(h, "/ui/dc1/agent").Body.String(), `In maintenance|new disks|End the maintenance`)
 }
 
@@ -304,7 +304,7 @@ func TestLeave(t *testing.T) {
 		want       string
 	}{
 		{"client", "none", nil, `Should web leave|removed from the catalog, with 1 service.|Leave the cluster`},
-		{"leader", "p1", nil, `transfers leadership|This would lose quorum: 1 of the 1 other voters must be alive and healthy, and 1 are not`},
+		{"leader", "p1", nil, `transfers leadership|This would lose quorum: 1 of the 1 other voters must be alive and healthy, and 1 is not`},
 		{"voter", "p2", nil, `1 voter remains|None of them may fail`},
 		{"only server", "p1", map[string]any{"/v1/operator/raft/configuration": wire.RaftConfigurationResponse{Servers: []*wire.RaftServer{{ID: "p1", Voter: true}}}}, `the only server`},
 	} {

@@ -67,7 +67,7 @@ func (h *health) findings() (all []finding) {
 	return all
 }
 
-// ofServices judges the services that clients do not get all instances of. A warning of a check takes no instance away.
+// ofServices judges the services with an instance that does not pass.
 func (h *health) ofServices() []finding {
 	var down, impaired, resting []finding
 	for i, s := range h.services {
@@ -83,6 +83,9 @@ func (h *health) ofServices() []finding {
 			f.Status, f.Title = inMaintenance, s.Name+" is in maintenance"
 			f.Remedy, f.Code = endOfMaintenance(s.Reasons[0].Check)
 			resting = append(resting, f)
+		case s.Share.Warning > 0:
+			f.Title = s.Name + " is degraded"
+			impaired = append(impaired, f)
 		}
 	}
 	services := []string{"services"}
@@ -95,16 +98,18 @@ func (h *health) ofServices() []finding {
 
 // nodes judges the checks of the nodes that the status does not cover.
 func (h *health) nodes() []finding {
-	var critical, resting []finding
+	var critical, impaired, resting []finding
 	for _, name := range slices.Sorted(maps.Keys(h.failing.OfNode)) {
 		checks := h.failing.OfNode[name]
 		c := worstOf(checks)
 		f := finding{Status: servicehealth.StateOf(checks), Page: []string{"nodes", name}}
+		f.Title, f.Text = "Node "+name+" is "+servicehealth.Word(f.Status), cmp.Or(c.Name, c.CheckID)+": "+servicehealth.Gist(c)
 		switch {
 		case slices.ContainsFunc(checks, func(c *wire.HealthCheck) bool { return c.CheckID == wire.SerfCheckID }) && h.statusExplains(name):
 		case f.Status == wire.HealthCritical:
-			f.Title, f.Text = "Node "+name+" is down", cmp.Or(c.Name, c.CheckID)+": "+servicehealth.Gist(c)
 			critical = append(critical, f)
+		case f.Status == wire.HealthWarning:
+			impaired = append(impaired, f)
 		case f.Status == inMaintenance:
 			f.Title, f.Text = "Node "+name+" is in maintenance", servicehealth.FirstLine(c.Notes)
 			f.Remedy, f.Code = endOfMaintenance(c)
@@ -114,6 +119,7 @@ func (h *health) nodes() []finding {
 	nodes := []string{"nodes"}
 	return slices.Concat(
 		firstOf(critical, "down", finding{Status: wire.HealthCritical, Page: nodes, List: true}),
+		firstOf(impaired, "degraded", finding{Status: wire.HealthWarning, Page: nodes, List: true}),
 		firstOf(resting, "in maintenance", finding{Status: inMaintenance, Page: nodes, List: true}),
 	)
 }

@@ -77,9 +77,9 @@ func TestFindingsOfServices(t *testing.T) {
 	).findings() {
 		got = append(got, fmt.Sprint(f.Down, " ", f.Title, ": ", f.Code))
 	}
-	inOrder(t, strings.Join(got, "\n"), "true zoo is down: \nfalse Node x1 is down: \nfalse web is degraded: \nfalse m0 is in maintenance: consul maint -disable -service=m0-7"+
+	inOrder(t, strings.Join(got, "\n"), "true zoo is down: \nfalse Node x1 is down: \nfalse web is degraded: \nfalse slow is degraded: \nfalse m0 is in maintenance: consul maint -disable -service=m0-7"+
 		"|false 2 more services are in maintenance: \nfalse Node m1 is in maintenance: consul maint -disable")
-	if len(got) != 3+maxFindings+2 {
+	if len(got) != 4+maxFindings+2 {
 		t.Errorf("there are other findings, too: %q", got)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // at returns an API whose agent runs on a node.
@@ -45,6 +47,7 @@ func TestInstanceChanges(t *testing.T) {
 		for _, path := range []string{"/v1/agent/service/deregister/b", "/v1/catalog/deregister"} {
 			api.answers[path] = true
 		}
+		api.answers["/v1/internal/ui/node/web"] = &wire.NodeInfo{Node: "web", Services: []*wire.NodeService{{ID: "b", Service: "web"}}}
 		h, sent := recorded(api)
 		got := post(h, "/ui/dc1/services/web/instances/"+tt.page, nil)
 		if want := "/ui/dc1/services/web/instances"; got.Code != http.StatusSeeOther || got.Header().Get("Location") != want {

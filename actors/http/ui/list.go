@@ -110,7 +110,7 @@ func byStatus[T any](r *pageRequest, all []T, state func(T) string) (chosen []T,
 		of[s] = append(of[s], entry)
 	}
 	for _, s := range states {
-		t := tab{Name: s, Link: r.With("status", s), Count: len(of[s]), Current: slices.Contains(wanted, s)}
+		t := tab{Name: r.Known(s), Link: r.With("status", s), Count: len(of[s]), Current: slices.Contains(wanted, s)}
 		if t.Current || len(wanted) == 0 {
 			chosen = append(chosen, of[s]...)
 		}

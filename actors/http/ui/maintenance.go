@@ -2,11 +2,14 @@ package ui
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -55,6 +58,14 @@ func (u upkeep) Reason() string {
 // Ends says when the maintenance ends, such as "in 2 hours".
 func (u upkeep) Ends() string { return within(&u.End) }
 
+// Version identifies the maintenance that a form shows. The check's index would also change when the agent applies an order.
+func (u upkeep) Version() string {
+	if u.Check == nil {
+		return "none"
+	}
+	return versionOfTexts(u.Check.Notes, u.Check.Output)
+}
+
 // Waits reports whether the node's agent has yet to pick up the maintenance request.
 func (u upkeep) Waits() bool { return u.Check.Type == wire.MaintenanceOrderType }
 
@@ -73,12 +84,15 @@ var maintenanceEnds = []struct{ Value, Name string }{
 	{"12h", "in 12 hours"}, {"24h", "in 1 day"}, {"72h", "in 3 days"}, {"168h", "in 7 days"},
 }
 
+// keepEnd is the value of the choice that leaves the end unchanged.
+const keepEnd = "keep"
+
 // Choices returns the options for the end time. The first option keeps the current setting.
 func (v maintenanceView) Choices() []struct{ Value, Name string } {
 	if v.End.IsZero() {
 		return maintenanceEnds
 	}
-	return slices.Insert(slices.Clone(maintenanceEnds), 0, struct{ Value, Name string }{time.Until(v.End).Round(time.Second).String(), v.Ends() + ", as before"})
+	return slices.Insert(slices.Clone(maintenanceEnds), 0, struct{ Value, Name string }{keepEnd, v.Ends() + ", as before"})
 }
 
 // maintained returns the node name and instance ID from the URL.
@@ -87,32 +101,55 @@ func (r *pageRequest) maintained() (node, id string) {
 }
 
 func maintenancePage(r *pageRequest) (any, error) {
-	name, id := r.maintained()
-	var node wire.NodeInfo
-	if err := r.read(&node, "/v1/internal/ui/node/", name); err != nil {
+	n, id, err := r.node()
+	if err != nil {
 		return nil, err
 	}
-	service, affected := "", map[string]bool{}
-	var view maintenanceView
-	for _, s := range node.Services {
-		if s.ID == id {
-			service = s.Service
-		}
-		if (id == "" || s.ID == id) && s.Kind != wire.ServiceKindConnectProxy && !affected[s.Service] && len(affected) < maxAffected {
-			if affected[s.Service] = true; r.isLastUsable(s.Service, node.Node, id) {
-				view.Last = append(view.Last, s.Service)
+	service := ""
+	if id != "" {
+		service = n.Services[0].Service
+	}
+	return maintenanceView{r.Maintenance(n.Node, service, id, r.withOwnMaintenance(n.Node, id, n.Checks)), r.lastUsable(n, id)}, nil
+}
+
+// ownChecks returns the checks of the agent that serves the page.
+func (r *pageRequest) ownChecks() (wire.HealthChecks, error) {
+	var byID map[string]*wire.HealthCheck
+	err := r.read(&byID, "/v1/agent/checks", "")
+	return slices.SortedFunc(maps.Values(byID), func(a, b *wire.HealthCheck) int { return cmp.Compare(a.CheckID, b.CheckID) }), err
+}
+
+// withOwnMaintenance replaces the catalog's maintenance checks of an instance, or of a whole node if id is empty, with this agent's. It does
+// so for the agent's own node while there is no leader, because the catalog then cannot record a change.
+func (r *pageRequest) withOwnMaintenance(node, id string, checks wire.HealthChecks) wire.HealthChecks {
+	if !r.leaderless || !r.isHere(node) {
+		return checks
+	}
+	own, err := r.ownChecks()
+	if err != nil {
+		return checks
+	}
+	own = slices.DeleteFunc(own, func(c *wire.HealthCheck) bool {
+		return !c.MarksMaintenance() || id != "" && cmp.Or(c.ServiceID, id) != id
+	})
+	return append(slices.DeleteFunc(checks, servicehealth.IsMaintenance), own...)
+}
+
+// maxAffected limits how many of a node's services a form checks for remaining instances.
+const maxAffected = 32
+
+// lastUsable returns the services that would have no usable instance left without a node, or without its instance id.
+func (r *pageRequest) lastUsable(n *wire.NodeInfo, id string) (last []string) {
+	affected := map[string]bool{}
+	for _, s := range n.Services {
+		if s.Kind != wire.ServiceKindConnectProxy && !affected[s.Service] && len(affected) < maxAffected {
+			if affected[s.Service] = true; r.isLastUsable(s.Service, n.Node, id) {
+				last = append(last, s.Service)
 			}
 		}
 	}
-	if id != "" && service == "" {
-		return nil, &Problem{Status: http.StatusNotFound, Title: name + " has no instance " + id, Text: "It was removed, or you lack permission to read it."}
-	}
-	view.upkeep = r.Maintenance(name, service, id, node.Checks)
-	return view, nil
+	return last
 }
-
-// maxAffected limits how many of a node's services the form checks for remaining instances.
-const maxAffected = 32
 
 // isLastUsable reports whether a service has usable instances and all are on this node. If id is set, only that instance may be usable.
 func (r *pageRequest) isLastUsable(service, node, id string) bool {
@@ -122,33 +159,80 @@ func (r *pageRequest) isLastUsable(service, node, id string) bool {
 		!slices.ContainsFunc(usable, func(n *wire.CheckServiceNode) bool { return n.Node.Node != node || id != "" && n.Service.ID != id })
 }
 
-// changeMaintenance enables or disables maintenance mode. If the servers cannot, the agent that serves the page can still do so for its own
-// node.
+// changeMaintenance begins, changes or ends a maintenance. If the servers cannot, the agent that serves the page can still end one on its
+// own node, or begin one without an end time.
 func changeMaintenance(r *pageRequest) (string, error) {
 	node, id := r.maintained()
-	form := r.http.PostForm
-	enable, text := "true", " is in maintenance."
-	if form.Get("enable") != "true" {
-		enable, text = "false", " is back in service."
+	var checks wire.HealthChecks
+	var err error
+	if !r.awaitLeader() && r.isHere(node) {
+		checks, err = r.ownChecks()
+	} else {
+		err = r.read(&checks, "/v1/health/node/", node)
 	}
-	params := []string{"enable", enable, "reason", strings.TrimSpace(form.Get("reason"))}
-	err := r.write(http.MethodPut, nil, nil, "/v1/catalog/maintenance/", node, append(params, "service", id, "duration", form.Get("duration"))...)
-	if err != nil && (wire.IsUnknownMethod(err) || r.leader == leaderLost) && form.Get("duration") == "" && r.isHere(node) {
+	u := r.Maintenance(node, r.Part("name"), id, checks)
+	if err == nil {
+		err = r.checkMaintenance(u)
+	}
+	if err != nil {
+		return "", err
+	}
+	enable, duration, until := r.http.PostFormValue("enable") == "true", r.http.PostFormValue("duration"), ""
+	if duration == keepEnd && enable {
+		until = u.End.Format(time.RFC3339)
+	}
+	if duration == keepEnd || !enable {
+		duration = ""
+	}
+	params := []string{"enable", strconv.FormatBool(enable), "reason", u.editedReason(r.http.PostFormValue("reason"))}
+	err = r.write(http.MethodPut, nil, nil, "/v1/catalog/maintenance/", node, append(params, "service", id, "duration", duration, "until", until)...)
+	if err != nil && (wire.IsUnknownMethod(err) || r.leader == leaderLost) && (!enable || u.Check == nil && duration == "") && r.isHere(node) {
 		path := "/v1/agent/maintenance"
 		if id != "" {
 			path = "/v1/agent/service/maintenance/"
 		}
-		err = r.write(http.MethodPut, nil, nil, path, id, params...)
+		err = r.writeHere(path, id, params...)
 	}
 	switch {
 	case wire.IsUnknownMethod(err):
 		return "", &Problem{
 			Status: http.StatusNotImplemented, Title: "The servers do not support this", Text: "The leader runs HashiCorp Consul or an earlier release. Nothing was changed.",
-			Remedy: "Enable maintenance without an end time in the web interface of the agent on " + node + ", or use the CLI there:", Code: "consul maint -help",
+			Remedy: "Begin or end the maintenance, without an end time, in the web interface of the agent on " + node + ", or use the CLI there:", Code: "consul maint -help",
 		}
 	case err != nil:
 		return "", refused(err, "The maintenance was not changed")
 	}
-	r.done(cmp.Or(id, node) + text)
-	return r.Maintenance(node, r.Part("name"), id, nil).Back(), nil
+	r.doneHere(u.event(enable))
+	return u.Back(), nil
+}
+
+// checkMaintenance returns a conflict if the maintenance is no longer the one that the form showed.
+func (r *pageRequest) checkMaintenance(u upkeep) error {
+	now := "It has ended."
+	if u.Check != nil {
+		now = "Reason: " + cmp.Or(u.Reason(), "none") + "."
+	}
+	if !u.End.IsZero() {
+		now += " It ends on " + day(u.End) + "."
+	}
+	return r.checkShown(u.Version(), "The maintenance of "+u.Name(), now)
+}
+
+// editedReason returns the stored reason if the user has not edited it, because an input field drops line breaks.
+func (u upkeep) editedReason(typed string) string {
+	if typed == strings.NewReplacer("\r", "", "\n", "").Replace(u.Reason()) {
+		return u.Reason()
+	}
+	return strings.TrimSpace(typed)
+}
+
+// event returns the notice about a change. It makes no claim about the present state, which the page shows and keeps up to date.
+func (u upkeep) event(enable bool) string {
+	verb := "Began"
+	if !enable {
+		verb = "Ended"
+	} else if u.Check != nil {
+		verb = "Changed"
+	}
+	return verb + " the maintenance of " + u.Name() + "."
 }

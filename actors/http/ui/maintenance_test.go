@@ -13,6 +13,7 @@ func TestMaintenanceOfAnyNode(t *testing.T) {
 	api := at("other", cluster("web"))
 	node := &wire.NodeInfo{Node: "web", Services: []*wire.NodeService{{ID: "b", Service: "web"}}}
 	api.answers["/v1/internal/ui/node/web"], api.answers["/v1/catalog/maintenance/web"] = node, true
+	api.answers["/v1/health/node/web"] = node.Checks
 	h, sent := recorded(api)
 	shows(t, get(h, "/ui/dc1/services/web/instances/web/b").Body.String(), "an instance", ofInstance+`">Take out of service`)
 	shows(t, get(h, ofNode).Body.String(), "the form", `Take web out of service|No usable instance would be left|>web</a>|in 2 hours`)

@@ -22,8 +22,7 @@ type nodeView struct {
 	StatusErr error             // why they are missing
 	Instances []nodeInstance    // the worst first
 	Sessions  wire.Sessions
-	Member    *member // nil: it is not in the gossip pool
-	Pool      bool    // the gossip pool is known
+	Member    *member // nil: it is not in the gossip pool, or this agent does not know the pool
 	Trips     []trip  // the nearest first
 
 	MoreInstances, MoreSessions, MoreOwn, MoreTrips more
@@ -67,26 +66,41 @@ func (v *nodeView) OtherAddresses() map[string]string {
 	return all
 }
 
-// node shows a node: what is wrong first, then what is on it, and how it reaches the others.
-func node(r *pageRequest) (any, error) {
-	name := r.Part("name")
-	view := &nodeView{}
-	err := r.read(&view.NodeInfo, "/v1/internal/ui/node/", name)
-	if notFound(err) {
-		return nil, &Problem{
+// External reports whether the node has no agent.
+func (v *nodeView) External() bool { return v.Member == nil && !hasAgent(v.Own) }
+
+// node reads the node named in the URL. If the URL also names an instance, it returns that ID, and omits the node's other instances.
+func (r *pageRequest) node() (n *wire.NodeInfo, id string, err error) {
+	name, id := r.maintained()
+	if err = r.read(&n, "/v1/internal/ui/node/", name); notFound(err) {
+		err = &Problem{
 			Status: http.StatusNotFound, Title: "There is no node " + name,
 			Text:   "It left, was deregistered, or you lack permission to read it.",
 			Remedy: "The page shows the node as soon as it registers.",
 		}
 	}
+	if err == nil && id != "" {
+		if n.Services = slices.DeleteFunc(n.Services, func(s *wire.NodeService) bool { return s.ID != id }); len(n.Services) == 0 {
+			err = &Problem{Status: http.StatusNotFound, Title: name + " has no instance " + id, Text: "It was removed, or you lack permission to read it."}
+		}
+	}
+	return n, id, err
+}
+
+// node shows a node: what is wrong first, then what is on it, and how it reaches the others.
+func node(r *pageRequest) (any, error) {
+	info, _, err := r.node()
 	if err != nil {
 		return nil, err
 	}
+	name := r.Part("name")
+	view := &nodeView{NodeInfo: info, Member: r.membersByName()[name]}
+	view.Checks = r.withOwnMaintenance(view.Node, "", view.Checks)
 	worstFirst(view.Checks)
 	view.Own = slices.DeleteFunc(slices.Clone(view.Checks), func(c *wire.HealthCheck) bool { return c.ServiceID != "" })
 	problems, statusErr := r.nodeProblems()
 	view.Problems, view.StatusErr = problems[view.Node], statusErr
-	view.State = nodeState(view.Own, slices.Concat(view.Checks, view.Problems))
+	view.State = nodeState(r.withGossip(view.Own, view.Member), slices.Concat(view.Checks, view.Problems))
 	instances := servicehealth.InstancesOn(view.NodeInfo)
 	servicehealth.LinkProxies(instances)
 	for _, n := range instances {
@@ -98,8 +112,6 @@ func node(r *pageRequest) (any, error) {
 	if err := r.read(&view.Sessions, "/v1/session/node/", name); err != nil {
 		return nil, err
 	}
-	members := r.membersByName()
-	view.Pool, view.Member = members != nil, members[name]
 	var coordinates wire.Coordinates
 	if err := r.glance(&coordinates, "/v1/coordinate/nodes"); err != nil {
 		return nil, err

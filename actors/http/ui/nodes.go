@@ -40,6 +40,14 @@ func nodeState(own, others wire.HealthChecks) string {
 	return wire.HealthWarning
 }
 
+// withGossip adds a critical check to those of a failed member's node while there is no leader to record the failure.
+func (r *pageRequest) withGossip(own wire.HealthChecks, m *member) wire.HealthChecks {
+	if !r.leaderless || m == nil || m.Health() != wire.HealthCritical {
+		return own
+	}
+	return append(slices.Clip(own), &wire.HealthCheck{Status: wire.HealthCritical, Output: "its agent is not responding"})
+}
+
 // nodeProblems returns the entries of the cluster's status by node. Each has the form of a failing check, with the summary as its output.
 func (r *pageRequest) nodeProblems() (map[string]wire.HealthChecks, error) {
 	status, err := r.status()
@@ -102,6 +110,7 @@ func nodes(r *pageRequest) (any, error) {
 	members := r.membersByName()
 	for _, n := range rows {
 		n.Failing, n.Member = append(n.Failing, problems[n.Node.Node]...), members[n.Node.Node]
+		n.Own = r.withGossip(n.Own, n.Member)
 	}
 	view := nodesView{StatusErr: statusErr}
 	rows, view.Tabs = byStatus(r, rows, (*nodeRow).State)

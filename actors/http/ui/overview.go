@@ -9,7 +9,7 @@ import (
 
 // overviewView says whether all is well.
 type overviewView struct {
-	Findings                 []finding
+	Findings, Advice         []finding
 	Peers                    *peers
 	Services, Down, Impaired int
 	Instances                share
@@ -46,7 +46,7 @@ func overview(r *pageRequest) (any, error) {
 	h.calls = r.currentFaults(summaries, trafficRefresh)
 	h.calls.markServices(h.services)
 	r.alarm = r.alarmAbout(h.services, h.calls)
-	view := &overviewView{Findings: h.findings(), Peers: h.peers, Changes: latest(stillCurrent(r.changes(), h.failing))}
+	view := &overviewView{Findings: h.findings(), Advice: h.findingsOf(h.status.Advice), Peers: h.peers, Changes: latest(stillCurrent(r.changes(), h.failing))}
 	view.count(&h)
 	if r.leaderless {
 		return view, nil // the usage is known to the leader only

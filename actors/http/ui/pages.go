@@ -42,7 +42,7 @@ func pages() []page {
 		{path: "services/{name}/instances/{node}/{id}", section: "Services", template: "instance", view: instance},
 		{path: "services/{name}/history", section: "Services", template: "hour", view: lastHour},
 		{path: "services/{name}/instances/{node}/{id}/maintenance", section: "Services", template: "maintenance", view: maintenancePage, change: changeMaintenance},
-		{path: "services/{name}/instances/{node}/{id}/remove", section: "Services", template: "removal", view: removeInstance, change: deregisterInstance},
+		{path: "services/{name}/instances/{node}/{id}/remove", section: "Services", template: "removal", view: deregistrationPage, change: deregister},
 		{path: "services/{name}/instances/{node}/{id}/{part}", section: "Services", template: "empty", view: func(r *pageRequest) (any, error) {
 			return nil, redirect(r.Link("services", r.Part("name"), "instances", r.Part("node"), r.Part("id")))
 		}},
@@ -50,6 +50,7 @@ func pages() []page {
 		{path: "nodes", section: "Nodes", template: "nodes", view: nodes},
 		{path: "nodes/{name}", section: "Nodes", template: "node", view: node},
 		{path: "nodes/{name}/maintenance", section: "Nodes", template: "maintenance", view: maintenancePage, change: changeMaintenance},
+		{path: "nodes/{name}/remove", section: "Nodes", template: "removal", view: deregistrationPage, change: deregister},
 		{path: "nodes/{name}/{part}", section: "Nodes", template: "empty", view: nodePart},
 
 		{path: "kv", section: "Key/Value", template: "kv_folder", choose: kvPage},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,11 +34,9 @@ type peer struct {
 	Part              string // read replica, or its redundancy zone; empty: neither
 
 	// The fields below come from the leader.
-	Healthy     bool
+	State       string // passing, critical or stateUnknown
 	LastContact string // time since it heard from the leader
 	Behind      uint64 // entries of the log that it lacks
-	StableSince time.Time
-	Reason      string // why it is not healthy; empty: not known
 }
 
 // Voters returns the number of voters.
@@ -64,7 +63,7 @@ func (r *pageRequest) peers(members []*member) (*peers, error) {
 	p := &peers{Reason: set.NoLeaderBecause}
 	byID := map[string]*peer{}
 	for _, s := range set.Servers {
-		one := &peer{ID: s.ID, Name: s.Node, Address: s.Address, Role: wire.RaftNonVoter, Healthy: true}
+		one := &peer{ID: s.ID, Name: s.Node, Address: s.Address, Role: wire.RaftNonVoter, State: stateUnknown}
 		if s.Voter {
 			one.Role = wire.RaftVoter
 		}
@@ -75,6 +74,9 @@ func (r *pageRequest) peers(members []*member) (*peers, error) {
 			if m.Tags["id"] == s.ID {
 				one.Name, one.Member = m.Name, m.State()
 			}
+		}
+		if one.Member == string(messages.MemberFailed) { // the leader's verdict overrules this
+			one.State = wire.HealthCritical
 		}
 		byID[s.ID], p.List = one, append(p.List, one)
 	}
@@ -96,9 +98,6 @@ func (p *peers) watch(r *pageRequest, byID map[string]*peer) {
 			LastContact string
 			LastIndex   uint64
 			Healthy     bool
-			StableSince time.Time
-
-			UnhealthyReason string
 
 			RedundancyZone string
 			ReadReplica    bool
@@ -117,8 +116,10 @@ func (p *peers) watch(r *pageRequest, byID map[string]*peer) {
 	newest := state.Servers[state.Leader].LastIndex
 	for id, s := range state.Servers {
 		if one := byID[id]; one != nil {
-			one.Healthy, one.LastContact, one.StableSince = s.Healthy, s.LastContact, s.StableSince
-			one.Reason = s.UnhealthyReason
+			one.State, one.LastContact = wire.HealthCritical, s.LastContact
+			if s.Healthy {
+				one.State = wire.HealthPassing
+			}
 			one.Behind = max(newest, s.LastIndex) - s.LastIndex
 			switch {
 			case s.ReadReplica:

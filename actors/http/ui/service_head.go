@@ -10,6 +10,7 @@ import (
 type serviceHead struct {
 	Name      string
 	Instances []*wire.CheckServiceNode
+	Share     knownShare
 	Faults    callFaults // that affect the service
 
 	traffic *trafficFigures // the current figures
@@ -23,6 +24,7 @@ func (r *pageRequest) serviceHead() (serviceHead, error) {
 	if head.Instances, err = r.instancesOf(head.Name); err != nil {
 		return head, err
 	}
+	head.Share = r.KnownShare(shareOf(head.Instances))
 	head.traffic, head.calls = r.currentTraffic(head.Name, faultRefresh)
 	head.Faults = head.calls.byService()[head.Name]
 	return head, nil
@@ -37,9 +39,6 @@ func (h serviceHead) ProxiesDown() (n proxiesDown) {
 	}
 	return n
 }
-
-// Share counts the instances by their state.
-func (h serviceHead) Share() share { return shareOf(h.Instances) }
 
 // servicePages lists a service's pages. Pages that Consul also has use Consul's paths.
 var servicePages = []struct{ path, name string }{

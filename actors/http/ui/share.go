@@ -13,6 +13,29 @@ import (
 // inMaintenance is the state of an instance or node that is critical only because of maintenance mode.
 const inMaintenance = wire.HealthMaint
 
+// stateUnknown is the state of something whose health cannot be determined now.
+const stateUnknown = "unknown"
+
+// Known returns the state to show for one from the catalog. Without a leader, the catalog cannot record a failure, so passing means unknown.
+func (r *pageRequest) Known(state string) string {
+	if r.leaderless && state == wire.HealthPassing {
+		return stateUnknown
+	}
+	return state
+}
+
+// knownShare is a share with the status from Known.
+type knownShare struct {
+	share
+	Status, Word string
+}
+
+// KnownShare is Known for a share.
+func (r *pageRequest) KnownShare(s share) knownShare {
+	status := r.Known(s.Status())
+	return knownShare{s, status, servicehealth.Word(status)}
+}
+
 // share adds presentation to the instance counts of a service.
 type share struct{ servicehealth.Counts }
 

@@ -20,7 +20,9 @@ func (r *pageRequest) status() (status statusrpc.Status, err error) {
 // applyStatus replaces autopilot's verdicts with the stricter ones of the status.
 func (p *peers) applyStatus(status *statusrpc.Status) {
 	for _, s := range p.List {
-		s.Healthy = s.Healthy && !slices.ContainsFunc(status.Servers, func(o statusrpc.Server) bool { return o.Address == s.Address && !o.Working })
+		if slices.ContainsFunc(status.Servers, func(o statusrpc.Server) bool { return o.Address == s.Address && !o.Working }) {
+			s.State = wire.HealthCritical
+		}
 	}
 	if status.FailureTolerance != nil {
 		p.Tolerance = *status.FailureTolerance
@@ -31,7 +33,16 @@ func (h *health) statusFindings() (all []finding) {
 	if h.statusErr != nil {
 		return []finding{{Status: wire.HealthWarning, Title: "The cluster's status cannot be read", Text: h.statusErr.Error()}}
 	}
-	for _, p := range h.status.Problems {
+	all = h.findingsOf(h.status.Problems)
+	if n := h.status.Hidden; n > 0 {
+		all = append(all, finding{ID: "hidden", Status: wire.HealthWarning, Title: count(n, "problem") + " hidden by ACLs", Text: "Your token cannot read their nodes or services."})
+	}
+	return all
+}
+
+// findingsOf returns the entries of the status's problems or advice.
+func (h *health) findingsOf(problems []statusrpc.Problem) (all []finding) {
+	for _, p := range problems {
 		shown := p.Entries[:min(len(p.Entries), maxFindings)]
 		for _, e := range shown {
 			f := finding{
@@ -57,9 +68,6 @@ func (h *health) statusFindings() (all []finding) {
 				Remedy: "List them:", Code: "consul status -detailed -datacenter=" + statusrpc.ShellWord(h.status.Datacenter),
 			})
 		}
-	}
-	if n := h.status.Hidden; n > 0 {
-		all = append(all, finding{ID: "hidden", Status: wire.HealthWarning, Title: count(n, "problem") + " hidden by ACLs", Text: "Your token cannot read their nodes or services."})
 	}
 	return all
 }

@@ -48,7 +48,7 @@ func TestTools(t *testing.T) {
 	b.do(chromedp.SendKeys(chromedp.CSS("#reason"), "new disk\r"))
 	b.shows("In maintenance: new disk")
 	click("End the maintenance")
-	b.shows("oak is back in service")
+	b.shows("Ended the maintenance of oak")
 	b.visit("dc1/services/web/history")
 	eval[bool](b, `document.querySelector('.whole .hour a').dispatchEvent(new MouseEvent('click'))`)
 	b.shows("of the chosen period")
