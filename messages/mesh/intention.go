@@ -78,16 +78,22 @@ func NewDecisions(all []*wire.Intention, deny bool) *Decisions {
 
 // Decide returns the decision about connections from a source to a destination.
 func (d *Decisions) Decide(source wire.IntentionSource, destination string) Decision {
-	first, every := len(d.all), wire.IntentionSource{Peer: source.Peer, Name: wire.WildcardName}
+	if matching := d.positions(source, destination); len(matching) > 0 {
+		return decisionBy(d.all[matching[0]])
+	}
+	return Decision{Allowed: !d.deny}
+}
+
+// positions returns where the intentions that match a pair of services are in d.all, in ascending order.
+func (d *Decisions) positions(source wire.IntentionSource, destination string) (matching []int) {
+	every := wire.IntentionSource{Peer: source.Peer, Name: wire.WildcardName}
 	for _, p := range []pair{{source, destination}, {every, destination}, {source, wire.WildcardName}, {every, wire.WildcardName}} {
 		if at, ok := d.position[p]; ok {
-			first = min(first, at)
+			matching = append(matching, at)
 		}
 	}
-	if first == len(d.all) {
-		return Decision{Allowed: !d.deny}
-	}
-	return decisionBy(d.all[first])
+	slices.Sort(matching)
+	return slices.Compact(matching)
 }
 
 // PerRequest reports whether the decision is made at L7: the intention has permissions, or allows only requests with a JWT.

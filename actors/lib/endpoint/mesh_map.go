@@ -19,7 +19,11 @@ func meshMap(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedMeshMap) er
 	for _, s := range services {
 		for _, c := range s.Calls {
 			if c.Peer == "" && c.Datacenter == "" && !c.Query && s.Kind != wire.ServiceKindTerminatingGateway {
-				c.Decision, c.Precedence = decisionText(decisions.Decide(wire.IntentionSource{Name: s.Name}, c.To))
+				source := wire.IntentionSource{Name: s.Name}
+				c.Decision = string(decisions.Access(source, c.To))
+				if by := decisions.Decide(source, c.To).By; by != nil {
+					c.Precedence = by.Precedence
+				}
 			}
 		}
 	}
@@ -31,21 +35,6 @@ func meshMap(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedMeshMap) er
 	reply.MeshMap = &wire.MeshMap{Services: seen, DefaultAllow: !env.DenyIntentions}
 	reply.MeshMap.Outside = len(visible(env, &reply.QueryMeta, outside, canRead))
 	return nil
-}
-
-// decisionText returns a decision in the form of wire.MeshCall.
-func decisionText(d mesh.Decision) (text string, precedence int) {
-	if d.By != nil {
-		precedence = d.By.Precedence
-	}
-	switch {
-	case d.Allowed:
-		return "allow", precedence
-	case d.AllowsSome():
-		return "permissions", precedence
-	default:
-		return "deny", precedence
-	}
 }
 
 // hideCalls removes the connections to services that the caller may not read. With tell, it reports how many it removed. It

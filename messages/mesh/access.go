@@ -1,0 +1,71 @@
+package mesh
+
+import (
+	"slices"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// Access says which of a caller's requests are allowed. Its values are those of wire.MeshCall.Decision.
+type Access string
+
+// The kinds of access.
+const (
+	AccessAll  Access = "allow"
+	AccessNone Access = "deny"
+	AccessSome Access = "permissions" // the decision depends on the request
+)
+
+// Access summarizes what Evaluate decides for all of a caller's well-formed requests.
+func (p *Policy) Access(caller wire.IntentionSource) Access {
+	if d := p.Decide(caller); !d.PerRequest() || len(d.By.Permissions) == 0 {
+		return accessOf(d.AllowsSome(), !d.Allowed)
+	}
+	rule := p.Rule(caller)
+	allows, denies := false, rule.JWT != nil
+	for _, s := range rule.Steps {
+		if s.Permission == 0 && s.Path.Regex != "" { // it denies hidden dot segments
+			continue
+		}
+		allows, denies = allows || s.Allow, denies || !s.Allow
+		if s.UnlessJWT == nil && p.matchesAll(s) {
+			return accessOf(allows, denies)
+		}
+	}
+	return accessOf(allows || !p.DefaultDeny, denies || p.DefaultDeny)
+}
+
+func accessOf(allows, denies bool) Access {
+	switch {
+	case !allows:
+		return AccessNone
+	case !denies:
+		return AccessAll
+	default:
+		return AccessSome
+	}
+}
+
+// matchesAll reports whether a step applies to every request.
+func (p *Policy) matchesAll(s Step) bool {
+	everyPath := []*api.IntentionHTTPPermission{{}, {PathPrefix: "/"}, {PathRegex: ".*"}, {PathRegex: "/.*"}}
+	return len(s.Methods)+len(s.Headers) == 0 && slices.ContainsFunc(everyPath, func(every *api.IntentionHTTPPermission) bool {
+		permission := &api.IntentionPermission{HTTP: every}
+		return s.Path == match.Granting(permission, p.Normalization).Path || s.Path == match.Restricting(permission, p.Normalization).Path
+	})
+}
+
+// Access is Policy.Access for any pair of services.
+func (d *Decisions) Access(source wire.IntentionSource, destination string) Access {
+	if decision := d.Decide(source, destination); !decision.PerRequest() {
+		return accessOf(decision.Allowed, !decision.Allowed)
+	}
+	var matching []*wire.Intention
+	for _, at := range d.positions(source, destination) {
+		matching = append(matching, d.all[at])
+	}
+	return NewPolicy(matching, Settings{DefaultDeny: d.deny}).Access(source)
+}
