@@ -222,6 +222,7 @@ func (a *peeringActor) assign(l *link, next task) {
 	event{lost: true}.applyTo(&l.stream, time.Now())
 	switch {
 	case next.ended != 0:
+		l.stream.ImportedServices, l.stream.ExportedServices = nil, nil
 		a.start(l, func(ctx context.Context, w *worker) { w.removeImports(ctx) })
 	case next.isolated:
 		a.log.Warn("not dialing the peer", zap.String("peer", l.peering.Name), zap.Error(endpoint.ErrIsolated))
