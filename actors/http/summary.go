@@ -14,12 +14,21 @@ var (
 	uiServices = query[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{
 		read: endpoint.ServiceDump, cacheable: true, encodingName: summariesEncoding, tenancy: refusePartition, noConsistencyHeader: true,
 		args: func(r *request, args *wire.ServiceDumpRequest) error {
-			args.Datacenter, args.PeerName = r.datacenter(), r.param("peer")
+			if args.Datacenter = r.datacenter(); r.param("peer") != wire.WildcardName { // without a peer, the reply has all imports
+				args.PeerName = r.param("peer")
+			}
 			return nil
 		},
 		show: func(r *request, reply *wire.IndexedNodesWithGateways) (*answer, error) {
 			if len(reply.Nodes) > 0 && reply.Nodes[0].Service.PeerName != "" { // the request names a peer
 				return jsonAnswer(wire.ListImported(reply.Nodes)), nil
+			}
+			if r.param("peer") == wire.WildcardName {
+				byPeer := map[string]wire.CheckServiceNodes{}
+				for _, n := range reply.ImportedNodes {
+					byPeer[n.Service.PeerName] = append(byPeer[n.Service.PeerName], n)
+				}
+				return jsonAnswer(byPeer), nil
 			}
 			if r.flag("health") {
 				return jsonAnswer(orEmpty(servicehealth.Summarize(reply.Nodes, reply.Gateways))), nil
@@ -55,6 +64,9 @@ var (
 )
 
 func summariesEncoding(r *request) string {
+	if r.param("peer") == wire.WildcardName {
+		return "imported instances"
+	}
 	if r.flag("health") {
 		return "summaries with health"
 	}

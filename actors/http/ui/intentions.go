@@ -2,6 +2,7 @@ package ui
 
 import (
 	"cmp"
+	"net/http"
 	"slices"
 
 	"github.com/actor-consul/consul/messages/mesh"
@@ -17,16 +18,20 @@ type intentionsView struct {
 	Faults   []*meshFault // connections that are denied
 	Services []string     // names to choose from
 
-	Source, Destination string // the question; empty: none
-	Allowed             bool
+	Source, Destination string            // the question; empty: none
+	Access              mesh.Access       // empty: it depends on the default policy, which is unknown
 	Matches             []*wire.Intention // the first one decides; none: the default does
 }
 
 // intentionRow is an intention with what the mesh makes of it.
 type intentionRow struct {
 	*wire.Intention
-	Use intentionUse
+	Use    intentionUse
+	Access mesh.Access
 }
+
+// L7 reports that the intention is evaluated for each request.
+func (i intentionRow) L7() bool { return mesh.Decision{By: i.Intention}.PerRequest() }
 
 // intentionUse says whether a connection is made.
 type intentionUse string
@@ -38,10 +43,10 @@ const (
 )
 
 // Blocks reports that the intention denies a connection for which a service is set up.
-func (i intentionRow) Blocks() bool { return i.Use == useCalled && i.Action == "deny" }
+func (i intentionRow) Blocks() bool { return i.Use == useCalled && i.Access == mesh.AccessNone }
 
 // Unused reports that the intention allows a connection that no service is set up for.
-func (i intentionRow) Unused() bool { return i.Use == useNone && i.Action != "deny" }
+func (i intentionRow) Unused() bool { return i.Use == useNone && i.Access != mesh.AccessNone }
 
 // place orders a long list: intentions that block a connection come first, and then the few that are about many services.
 func (i intentionRow) place() int {
@@ -69,11 +74,6 @@ func (m *meshMap) use(source wire.IntentionSource, destination string) intention
 	}
 }
 
-// ByRequest reports that the deciding intention looks at each request.
-func (v *intentionsView) ByRequest() bool {
-	return len(v.Matches) > 0 && mesh.Decision{By: v.Matches[0]}.PerRequest()
-}
-
 // Own reports that the deciding intention is about these two services only.
 func (v *intentionsView) Own() bool {
 	return len(v.Matches) > 0 && v.Matches[0].Source().String() == v.Source && v.Matches[0].DestinationName == v.Destination
@@ -87,8 +87,8 @@ func intentions(r *pageRequest) (any, error) {
 	}
 	m, _ := r.mesh() // servers of Consul have no map; the list needs none
 	words := r.search()
-	found := m.intentionRows(all, func(i *wire.Intention) bool {
-		return words.matches(i.Source().String(), i.DestinationName, i.Description, intentionText(i))
+	found := m.intentionRows(all, func(i intentionRow) bool {
+		return words.matches(i.Source().String(), i.DestinationName, i.Description, intentionText(i.Intention), string(i.Access))
 	})
 	slices.SortStableFunc(found, func(a, b intentionRow) int { return cmp.Compare(a.place(), b.place()) })
 	unused := slices.DeleteFunc(slices.Clone(found), func(i intentionRow) bool { return !i.Unused() })
@@ -121,10 +121,15 @@ func intentions(r *pageRequest) (any, error) {
 }
 
 // intentionRows returns the intentions that are wanted.
-func (m *meshMap) intentionRows(all []*wire.Intention, wanted func(*wire.Intention) bool) (rows []intentionRow) {
+func (m *meshMap) intentionRows(all []*wire.Intention, wanted func(intentionRow) bool) (rows []intentionRow) {
+	open, closed := mesh.NewDecisions(all, m != nil && !m.DefaultAllow), mesh.NewDecisions(all, m == nil || !m.DefaultAllow)
 	for _, i := range all {
-		if wanted(i) {
-			rows = append(rows, intentionRow{i, m.use(i.Source(), i.DestinationName)})
+		row := intentionRow{i, m.use(i.Source(), i.DestinationName), open.Access(i.Source(), i.DestinationName)}
+		if m == nil && row.Access != closed.Access(i.Source(), i.DestinationName) { // without a map, the default policy is unknown
+			row.Access = mesh.AccessSome
+		}
+		if wanted(row) {
+			rows = append(rows, row)
 		}
 	}
 	return rows
@@ -159,25 +164,42 @@ func serviceIntentions(r *pageRequest) (any, error) {
 			view.Faults = m.denials(s)
 		}
 	}
-	view.In, view.InMore = cut(r, m.intentionRows(in[head.Name], func(*wire.Intention) bool { return true }))
-	view.Out, view.OutMore = cut(r, m.intentionRows(out[head.Name], func(i *wire.Intention) bool { return i.SourcePeer == "" }))
+	view.In, view.InMore = cut(r, m.intentionRows(in[head.Name], func(intentionRow) bool { return true }))
+	view.Out, view.OutMore = cut(r, m.intentionRows(out[head.Name], func(i intentionRow) bool { return i.SourcePeer == "" }))
 	return view, nil
 }
 
 // decide finds what decides about a connection.
 func (v *intentionsView) decide(r *pageRequest) error {
-	var answer struct{ Allowed bool }
-	if err := r.read(&answer, "/v1/connect/intentions/check", "", "source", v.Source, "destination", v.Destination); err != nil {
+	source, sourceErr := wire.ParseIntentionSource(v.Source)
+	destination, err := wire.ParseServiceName(v.Destination)
+	if err = cmp.Or(sourceErr, err); err != nil {
+		return &Problem{
+			Status: http.StatusBadRequest, Title: "Invalid service name", Text: err.Error() + ".",
+			Remedy: "Enter two service names. Only the source can be a peer's service: peer:PEER/SERVICE.",
+		}
+	}
+	var answer wire.IntentionDecision
+	if err := r.read(&answer, "/v1/connect/intentions/check", "", "source", v.Source, "destination", destination, "default-policy", ""); err != nil {
 		return err
 	}
-	v.Allowed = answer.Allowed
 	var found map[string][]*wire.Intention
-	if err := r.read(&found, "/v1/connect/intentions/match", "", "by", "destination", "name", v.Destination); err != nil {
+	if err := r.read(&found, "/v1/connect/intentions/match", "", "by", "destination", "name", destination); err != nil {
 		return err
 	}
-	source, err := wire.ParseIntentionSource(v.Source)
-	v.Matches = mesh.Matching(found[v.Destination], source, v.Destination)
-	return err
+	policy := func(deny bool) *mesh.Policy {
+		return mesh.NewPolicy(found[destination], mesh.Settings{DefaultDeny: deny, TrustDomains: answer.TrustDomains})
+	}
+	p := policy(!answer.Allowed) // if no intention matches, the answer is the default policy
+	if v.Matches = mesh.Matching(found[destination], source, destination); p.Rule(source) != nil {
+		by := p.Rule(source).Intention // it can belong to another peer with the same trust domain
+		v.Matches = slices.Insert(slices.DeleteFunc(v.Matches, func(i *wire.Intention) bool { return i == by }), 0, by)
+		p = policy(answer.DefaultPolicy != "allow")
+	}
+	if v.Access = p.Access(source); len(v.Matches) > 0 && answer.DefaultPolicy == "" && v.Access != policy(false).Access(source) {
+		v.Access = ""
+	}
+	return nil
 }
 
 // serviceNames returns the names of the services, as proposals for a field. Without them, the user types a name.

@@ -34,6 +34,8 @@ type matrixCell struct {
 	Use         intentionUse
 }
 
+var cellActions = map[mesh.Access]string{mesh.AccessAll: "allow", mesh.AccessNone: "deny", mesh.AccessSome: "some"}
+
 // newMatrix returns the table for the services of some intentions. It is nil if it would be too large, unless the user insists.
 func newMatrix(m *meshMap, all []*wire.Intention, about []intentionRow, insist bool) *matrix {
 	sources, destinations := map[wire.IntentionSource]bool{}, map[string]bool{}
@@ -66,14 +68,8 @@ func newMatrix(m *meshMap, all []*wire.Intention, about []intentionRow, insist b
 		row := matrixRow{Source: source}
 		for _, destination := range t.Destinations {
 			d := decisions.Decide(source, destination)
-			c := matrixCell{Destination: destination, Action: "deny", Use: m.use(source, destination)}
+			c := matrixCell{Destination: destination, Action: cellActions[decisions.Access(source, destination)], Use: m.use(source, destination)}
 			c.Own = d.By != nil && d.By.Source() == source && d.By.DestinationName == destination
-			switch {
-			case d.Allowed:
-				c.Action = "allow"
-			case d.AllowsSome():
-				c.Action = "some"
-			}
 			row.Cells = append(row.Cells, c)
 		}
 		t.Rows = append(t.Rows, row)

@@ -125,6 +125,8 @@ func (e *mapEdge) state() (state lineState, note string) {
 		return lineDenied, display.Percent(f.DeniedShare()) + " denied"
 	case e.To.Health.down():
 		return lineFailing, e.To.Name + " is down"
+	case e.call != nil && e.call.Outage != "":
+		return lineFailing, e.call.Outage
 	case e.fault != nil && !e.fault.denied && !f.Failing(): // it began so recently that the last minute still looks better
 		return lineFailing, display.Percent(e.fault.share) + " errors now"
 	case f.Failing():

@@ -32,6 +32,11 @@ func healthOfInstances(name string, all wire.CheckServiceNodes, strict bool) *me
 	return &meshHealth{MeshService: s, ProxiesDown: down}
 }
 
+// healthOfShare counts instances in maintenance as critical, because callers cannot reach them.
+func healthOfShare(s share) *meshHealth {
+	return &meshHealth{MeshService: &wire.MeshService{Instances: s.All(), Warning: s.Warning, Critical: s.All() - s.Good()}}
+}
+
 // Good returns the number of instances that can be reached.
 func (h *meshHealth) Good() int { return h.Instances - h.Critical }
 

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -15,7 +16,8 @@ type meshMap struct {
 	callers map[string][]*link // by the name of the service that is called
 	exits   map[string]string  // each service's terminating gateway
 
-	proxiesDown map[string]proxiesDown // by service
+	proxiesDown map[string]proxiesDown      // by service
+	outages     map[identity.Service]string // see checkImports
 }
 
 // link is a connection between two services.
@@ -25,6 +27,8 @@ type link struct {
 	Ends  *meshHealth // the health of To; nil: it is not a local service
 	Other *meshHealth // From or Ends, as seen from the service whose connections a page shows
 	Exit  string      // the terminating gateway in front of To, if any
+
+	Outage string // why a peer's service is unreachable; empty: it is reachable, or was not checked
 
 	Faults callFaults // set only for the Connections tab
 }
@@ -75,7 +79,7 @@ func (m *meshMap) calls(s *wire.MeshService) []*link {
 
 // link returns a connection as its caller sees it.
 func (m *meshMap) link(from *wire.MeshService, c *wire.MeshCall) *link {
-	l := &link{MeshCall: c, From: from}
+	l := &link{MeshCall: c, From: from, Outage: m.outages[identity.Service{Peer: c.Peer, Name: c.To}]}
 	if l.Where() == "" {
 		l.Ends, l.Exit = m.healthOf(m.byName[c.To]), m.exits[c.To]
 	}
@@ -126,7 +130,7 @@ func (l *link) Class() string {
 		return "deny"
 	case l.Faults.critical() > 0 && l.Faults[0].denied:
 		return "deny"
-	case l.Ends.down(), l.Faults.critical() > 0:
+	case l.Ends.down(), l.Outage != "", l.Faults.critical() > 0:
 		return "down"
 	case l.Decision == "permissions":
 		return "some"

@@ -27,6 +27,7 @@ type mapView struct {
 	Faults      []*meshFault
 	Connections int // in the whole mesh
 	Broken      int
+	Unchecked   int // connections whose callee is elsewhere, and has unknown health
 
 	LaterFindings []finding // below the map
 	LaterFaults   []*meshFault
@@ -52,15 +53,19 @@ func meshPage(r *pageRequest) (any, error) {
 	}
 	v := &mapView{MeshMap: m.MeshMap, Traffic: r.traffic("", currentWindow, false), Group: r.Param("group"), OnlyBroken: r.Param("show") == "broken"}
 	faults := v.Traffic.faults(func() *trafficFigures { return r.failingTraffic(onsetWindow) })
+	r.checkImports(m)
 	g := m.graph(v.Traffic, faults[:faults.critical()])
 	g.assignGroups()
 	for _, e := range g.edges {
 		v.Connections, v.Broken = v.Connections+1, v.Broken+e.Broken
+		if e.call != nil && e.call.Where() != "" && (e.call.Peer == "" || m.outages == nil) {
+			v.Unchecked++
+		}
 	}
 	if v.Focus = focusOf(r, g.nodes); v.Focus != nil {
-		v.Faults = m.faults(v.Focus.Health.MeshService)
+		v.Faults, v.Findings = m.faults(v.Focus.Health.MeshService), m.outageFindings(v.Focus.Health.MeshService)
 	} else {
-		v.Faults, v.Findings, v.searchWords = m.faults(nil), r.meshFindings(r.certificateFindings()...), r.search()
+		v.Faults, v.Findings, v.searchWords = m.faults(nil), r.meshFindings(append(m.outageFindings(m.Services...), r.certificateFindings()...)...), r.search()
 	}
 	v.Findings = append(v.unexplainedFaults(g.edges).findings(), v.Findings...)
 	edges := v.selectEdges(g.edges)
@@ -87,7 +92,7 @@ func (v *mapView) Later() int { return len(v.LaterFaults) + len(v.LaterFindings)
 // unexplainedFaults returns the critical call faults that no service's health and no intention in v.Faults explains.
 func (v *mapView) unexplainedFaults(edges []*mapEdge) (all callFaults) {
 	for _, e := range edges {
-		explained := e.To.Health.down() || e.call != nil && e.call.Denied()
+		explained := e.To.Health.down() || e.call != nil && (e.call.Denied() || e.call.Outage != "")
 		if e.fault != nil && !explained && (v.Focus == nil || v.Focus == e.From || v.Focus == e.To) {
 			all = append(all, *e.fault)
 		}

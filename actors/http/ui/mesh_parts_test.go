@@ -57,7 +57,8 @@ func meshParts(name string) map[string]any {
 			{"Name": "west", "State": "FAILING", "Explanation": {"Reason": NAME, "Remedy": "Open the port. Run \u0060consul peering read\u0060."}}]`),
 		"/v1/config/exported-services/default": raw(`{"Name": "default", "ModifyIndex": 7, "Services": [
 			{"Name": NAME, "Consumers": [{"Peer": "east"}, {"Peer": "west"}]}, {"Name": "db", "Consumers": [{"Peer": "east"}]}]}`),
-		"/v1/peering/token": map[string]string{"PeeringToken": "t0ken"}, "/v1/peering/establish": struct{}{}, "/v1/peering/east": struct{}{},
+		"/v1/internal/ui/exported-services": raw(`[{"Name": NAME}]`),
+		"/v1/peering/token":                 map[string]string{"PeeringToken": "t0ken"}, "/v1/peering/establish": struct{}{}, "/v1/peering/east": struct{}{},
 
 		"/v1/health/service/pay":              raw(`[]`),
 		"/v1/health/connect/" + name:          raw(`[]`),

@@ -131,7 +131,7 @@ func pagesOfMesh() []page {
 		{path: "peers", section: "Mesh", template: "peerings", view: peeringsPage},
 		{path: "peers/~/create", section: "Mesh", template: "peering_form", view: newPeering, change: createPeering}, // no peer has the name ~
 		{path: "peers/{name}", section: "Mesh", template: "peering", view: peeringPage, change: changeExports},
-		{path: "peers/{name}/stop", section: "Mesh", template: "peering_stop", view: func(r *pageRequest) (any, error) { return r.peering() }, change: changeExports},
+		{path: "peers/{name}/stop", section: "Mesh", template: "peering_stop", view: stopExportPage, change: changeExports},
 		{path: "peers/{name}/delete", section: "Mesh", template: "removal", view: removePeering, change: deletePeering},
 		{path: "peers/{name}/{part}", section: "Mesh", template: "empty", view: peeringPart},
 

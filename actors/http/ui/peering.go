@@ -1,35 +1,33 @@
 package ui
 
 import (
-	"cmp"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/servicehealth"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// exportsName is the name of the exported-services config entry.
-const exportsName = "default"
-
 // peeringView is a peer with its imported and exported services.
 type peeringView struct {
 	*peering
-	Imported, Exported         []peerService
+	Imported                   []*importedService
+	Exported                   []export
 	ImportedMore, ExportedMore more
 	Services                   []string // names to choose from
+	Index                      string   // of the exported-services entry
+	Default                    string   // the default intention policy; empty: unknown
 }
 
-// peerService is an imported or exported service.
-type peerService struct {
+// export is a name that the exported-services entry lists for a peer.
+type export struct {
 	Name   string
-	Health *meshHealth // nil: it is not known
+	Health *meshHealth // nil: unknown
+	Idle   bool        // the servers export nothing under this name
 }
-
-func (s peerService) harm() int { return s.Health.harm() }
 
 // peering reads the peering named in the URL.
 func (r *pageRequest) peering() (*peering, error) {
@@ -51,99 +49,37 @@ func peeringPage(r *pageRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var own, theirs []*wire.ServiceSummary
-	exports := new(api.ExportedServicesConfigEntry)
-	if err := r.read(exports, "/v1/config/"+api.ExportedServices+"/", exportsName); err != nil && !notFound(err) {
-		exports.Services = nil // the user may not read the entry, so use the stream's list of exports
-		for _, name := range p.StreamStatus.ExportedServices {
-			exports.Services = append(exports.Services, api.ExportedService{Name: name, Consumers: []api.ServiceConsumer{{Peer: p.Name}}})
-		}
-	}
-	if err := cmp.Or(r.read(&own, "/v1/internal/ui/services", ""), r.read(&theirs, "/v1/internal/ui/services", "", "peer", p.Name)); err != nil {
+	var own servicehealth.Summaries
+	if err := r.read(&own, summariesPath, "", "health", ""); err != nil {
 		return nil, err
 	}
-	own = slices.DeleteFunc(own, func(s *wire.ServiceSummary) bool {
-		return s.PeerName != "" || s.Kind != wire.ServiceKindTypical || s.Name == wire.ConsulServiceName
-	})
-	view := &peeringView{peering: p}
-	var imported, exported []string
-	for _, s := range theirs {
-		if s.Kind == wire.ServiceKindTypical {
-			imported = append(imported, s.Name)
+	view, words, health := &peeringView{peering: p}, r.search(), map[string]*meshHealth{}
+	for _, s := range serviceRows(own) {
+		if s.Kind == wire.ServiceKindTypical && s.Name != wire.ConsulServiceName {
+			view.Services, health[s.Name] = append(view.Services, s.Name), healthOfShare(s.Share)
 		}
 	}
-	for _, s := range exports.Services {
-		if slices.Contains(s.Consumers, api.ServiceConsumer{Peer: p.Name}) {
-			exported = append(exported, s.Name)
+	exported, err := r.exportedTo(p)
+	if err != nil {
+		return nil, err
+	}
+	entry, names := new(api.ExportedServicesConfigEntry), exported
+	if err := r.read(entry, exportsPath, exportsName); err == nil || notFound(err) { // the user may lack mesh:read
+		names = namesFor(entry, p.Name)
+	}
+	for _, name := range names {
+		if words.matches(name) {
+			view.Exported = append(view.Exported, export{name, health[name], p.Ended() || !r.hidden && name != wire.WildcardName && !slices.Contains(exported, name)})
 		}
 	}
-	for _, s := range own {
-		view.Services = append(view.Services, s.Name)
+	view.Exported, view.ExportedMore = cutWorst(r, view.Exported, func(e export) int { return e.Health.harm() })
+	view.Imported = slices.DeleteFunc(r.importsFrom(p), func(s *importedService) bool { return !words.matches(s.Name) })
+	view.Imported, view.ImportedMore = cutWorst(r, view.Imported, func(s *importedService) int { return s.Health.harm() })
+	view.Index = version(entry.ModifyIndex)
+	if m := new(meshMap); r.glance(&m.MeshMap, "/v1/internal/ui/mesh") == nil {
+		view.Default = m.DefaultAction()
 	}
-	view.Imported, view.ImportedMore = cutWorst(r, r.peerServices(slices.Concat(imported, p.StreamStatus.ImportedServices), theirs, p.Name), peerService.harm)
-	view.Exported, view.ExportedMore = cutWorst(r, r.peerServices(exported, own, ""), peerService.harm)
 	return view, nil
-}
-
-// peerServices returns services with their health. It reads instances only for services with a failing check.
-func (r *pageRequest) peerServices(names []string, summaries []*wire.ServiceSummary, peer string) (all []peerService) {
-	byName, reads, words := map[string]*wire.ServiceSummary{}, 0, r.search()
-	for _, s := range summaries {
-		byName[s.Name] = s
-	}
-	slices.Sort(names)
-	for _, name := range slices.Compact(names) {
-		if !words.matches(name) {
-			continue
-		}
-		one, s := peerService{Name: name}, cmp.Or(byName[name], &wire.ServiceSummary{})
-		var instances wire.CheckServiceNodes
-		switch {
-		case name == wire.WildcardName, byName[name] == nil && r.hidden:
-		case s.ChecksCritical+s.ChecksWarning == 0:
-			one.Health = &meshHealth{MeshService: &wire.MeshService{Instances: s.InstanceCount}}
-		case reads < maxCounted && r.read(&instances, "/v1/health/service/", name, "peer", peer) == nil:
-			one.Health, reads = healthOfInstances(name, instances, false), reads+1
-		}
-		all = append(all, one)
-	}
-	return all
-}
-
-// changeExports starts or stops exporting a service to a peer. Other exports are unchanged.
-func changeExports(r *pageRequest) (string, error) {
-	peer, e := api.ServiceConsumer{Peer: r.Part("name")}, new(api.ExportedServicesConfigEntry)
-	if err := r.current(e, "/v1/config/"+api.ExportedServices+"/", exportsName); err != nil && !notFound(err) {
-		return "", err
-	}
-	add, remove := strings.TrimSpace(r.http.PostFormValue("export")), r.http.PostFormValue("stop")
-	done := peer.Peer + " gets " + add + " now. Its services may connect to it if an intention allows that."
-	if add == "" && remove == "" {
-		return "", &Problem{Status: http.StatusBadRequest, Title: "The service has no name", Text: "Nothing was exported."}
-	}
-	if add == "" {
-		done = peer.Peer + " no longer imports " + remove
-	} else if !slices.ContainsFunc(e.Services, func(s api.ExportedService) bool { return s.Name == add }) {
-		e.Services = append(e.Services, api.ExportedService{Name: add})
-	}
-	for i := range e.Services {
-		switch s := &e.Services[i]; {
-		case s.Name == add && !slices.Contains(s.Consumers, peer):
-			s.Consumers = append(s.Consumers, peer)
-		case s.Name == remove:
-			s.Consumers = slices.DeleteFunc(s.Consumers, func(c api.ServiceConsumer) bool { return c == peer })
-		}
-	}
-	e.Name, e.Services = exportsName, slices.DeleteFunc(e.Services, func(s api.ExportedService) bool { return len(s.Consumers) == 0 })
-	var saved bool
-	if err := r.write(http.MethodPut, &saved, e, "/v1/config", "", "cas", version(e.ModifyIndex)); err != nil {
-		return "", refused(err, "The exports were not changed")
-	}
-	if !saved {
-		return "", &Problem{Status: http.StatusConflict, Title: "Edit conflict", Text: "The exports were changed concurrently. Nothing was saved.", Remedy: "Submit the form again."}
-	}
-	r.done(done)
-	return r.Link("peers", peer.Peer), nil
 }
 
 func removePeering(r *pageRequest) (any, error) {
@@ -151,17 +87,36 @@ func removePeering(r *pageRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	exported, err := r.exportedTo(p)
+	if err != nil {
+		return nil, err
+	}
+	effect := "This peering carries no traffic any more."
+	if !p.Ended() {
+		effect = "This cluster stops importing " + count(len(p.StreamStatus.ImportedServices), "service") + ", and stops exporting " +
+			count(len(exported), "service") + ". DNS lookups and mesh calls between the two clusters then fail."
+	}
+	kept := "Any exports to " + p.Name + " are kept"
+	if entry := new(api.ExportedServicesConfigEntry); r.read(entry, exportsPath, exportsName) == nil && len(namesFor(entry, p.Name)) > 0 {
+		kept = "The exports to " + p.Name + " (" + listed(namesFor(entry, p.Name)) + ") are kept"
+	}
 	return removal{
-		What: "the peering with", Name: p.Name, Back: r.Link("peers", p.Name),
-		Effect: "This cluster loses " + count(len(p.StreamStatus.ImportedServices), "service") + " of the peer, and the peer " +
-			count(len(p.StreamStatus.ExportedServices), "service") + " of this cluster. Peering again requires a new token.",
+		What: "the peering with", Name: p.Name, Back: r.Link("peers", p.Name), Version: p.ID,
+		Effect: effect + " " + kept + ", as are the intentions for its services, and apply to the next peering with this name. Peering again requires a new token.",
 	}, nil
 }
 
 func deletePeering(r *pageRequest) (string, error) {
-	if err := r.write(http.MethodDelete, nil, nil, "/v1/peering/", r.Part("name")); err != nil {
+	p, err := r.peering()
+	if err != nil {
+		return "", err
+	}
+	if r.http.PostFormValue("index") != p.ID {
+		return "", &Problem{Status: http.StatusConflict, Title: "Edit conflict", Text: "The peering was replaced by a new one with the same name. Nothing was deleted."}
+	}
+	if err := r.write(http.MethodDelete, nil, nil, "/v1/peering/", p.Name); err != nil {
 		return "", refused(err, "The peering was not deleted")
 	}
-	r.done("Deleted the peering with " + r.Part("name"))
+	r.done("Deleted the peering with " + p.Name)
 	return r.Link("peers"), nil
 }

@@ -42,6 +42,11 @@ func (p *peering) Status() string {
 	}
 }
 
+// Ended reports that either side has deleted the peering.
+func (p *peering) Ended() bool {
+	return p.State == api.PeeringStateTerminated || p.State == api.PeeringStateDeleting
+}
+
 // Heard returns the time of the peer's last message, or zero if it has sent none.
 func (p *peering) Heard() (last time.Time) {
 	for _, t := range []*time.Time{p.StreamStatus.LastHeartbeat, p.StreamStatus.LastReceive} {

@@ -16,6 +16,8 @@ const (
 	fewFound = 5
 	// maxSearchText is the API's limit on the search text, in bytes.
 	maxSearchText = 256
+	// agentPrefix precedes the names of the Agent section's pages.
+	agentPrefix = "Agent › "
 )
 
 // searchView holds the results of a global search. assets/search.js shows the same groups in an overlay on any page.
@@ -87,7 +89,9 @@ func (r *pageRequest) foundThing(kind wire.SearchKind, m wire.SearchMatch) found
 	thing, id := foundThing{Name: m.Name, Detail: servicehealth.FirstLine(m.Detail)}, m.Path[0]
 	switch kind {
 	case wire.SearchServices:
-		thing.Link = r.Link("services", id, "instances")
+		if thing.Link = r.Link("services", id, "instances"); len(m.Path) > 1 {
+			thing.Name, thing.Link = id+" from "+m.Path[1], r.ImportLink(m.Path[1], id)
+		}
 	case wire.SearchNodes:
 		thing.Link = r.Link("nodes", id)
 	case wire.SearchKeys:
@@ -115,7 +119,10 @@ func (r *pageRequest) foundThing(kind wire.SearchKind, m wire.SearchMatch) found
 
 // foundPages returns the pages whose names match. It adds a service's pages if that service is the only one found, or an exact match.
 func (r *pageRequest) foundPages(groups []wire.SearchGroup) foundGroup {
-	all := slices.Concat((&frame{pageRequest: r}).Menu(), r.MeshPages(), []menuEntry{{Name: "Agent log", Link: r.Link("agent", "log")}})
+	all := slices.Concat((&frame{pageRequest: r}).Menu(), r.MeshPages())
+	for _, p := range r.AgentPages()[1:] { // the menu links to the first page
+		all = append(all, menuEntry{Name: agentPrefix + p.Name, Link: p.Link})
+	}
 	if r.ui.cfg.ACLs {
 		all = append(all, r.AccessPages()...)
 	}
@@ -124,12 +131,12 @@ func (r *pageRequest) foundPages(groups []wire.SearchGroup) foundGroup {
 		if words.matches(p.Name) {
 			g.List = append(g.List, foundThing{Name: p.Name, Link: p.Link})
 		}
-		if strings.EqualFold(p.Name, r.Param("filter")) {
+		if strings.EqualFold(strings.TrimPrefix(p.Name, agentPrefix), r.Param("filter")) {
 			g.rank = 0
 		}
 	}
 	if len(groups) > 0 && groups[0].Kind == wire.SearchServices && len(groups[0].Matches) > 0 {
-		if best := groups[0].Matches[0]; best.Rank == 0 || groups[0].Count == 1 {
+		if best := groups[0].Matches[0]; len(best.Path) == 1 && (best.Rank == 0 || groups[0].Count == 1) { // an imported service has no pages
 			g.rank = best.Rank
 			for _, p := range r.ServicePages(best.Name)[1:] { // the service's own result links to the first page
 				g.List = append(g.List, foundThing{Name: best.Name + " › " + p.Name, Link: p.Link})

@@ -64,9 +64,18 @@ func services(r *pageRequest) (any, error) {
 	faults := r.currentFaults(all, faultRefresh)
 	faults.markServices(rows)
 	r.alarm = r.alarmAbout(rows, faults)
+	imports, _ := r.imports() // the local services are still useful without them
+	for _, s := range imports {
+		if len(s.Instances) > 0 {
+			rows = append(rows, s.serviceRow)
+		}
+	}
 	view := servicesView{Any: len(rows) > 0}
 	words, meta := r.search(), r.instancesWith(nil)
 	rows = slices.DeleteFunc(rows, func(row serviceRow) bool {
+		if row.PeerName != "" {
+			return !words.matches(slices.Concat([]string{row.Name, row.PeerName}, row.Tags, row.Nodes)...)
+		}
 		return !words.matches(slices.Concat([]string{row.Name}, row.Tags, row.Nodes, row.ExternalSources, meta.services[row.Name])...)
 	})
 	rows, view.Tabs = byStatus(r, rows, serviceRow.Status)

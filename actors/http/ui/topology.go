@@ -48,7 +48,8 @@ func topology(r *pageRequest) (any, error) {
 		return view, nil
 	}
 	view.Service, view.Faults = m.healthOf(s), m.faults(s)
-	view.Findings = r.proxyFindings(s.Name)
+	r.checkImports(m)
+	view.Findings = append(m.outageFindings(s), r.proxyFindings(s.Name)...)
 	callers, calls := m.callers[s.Name], m.calls(s)
 	view.Many = max(len(callers), len(calls)) > maxLinks
 	head.calls.markLinks(slices.Concat(callers, calls))
@@ -140,6 +141,9 @@ func cutWorst[T any](r *pageRequest, all []T, harm func(T) int) ([]T, more) {
 func (l *link) otherHarm() int {
 	if l.Denied() {
 		return -1
+	}
+	if l.Outage != "" {
+		return servicehealth.Badness(wire.HealthCritical)
 	}
 	if len(l.Faults) > 0 {
 		return min(servicehealth.Badness(l.Faults[0].Status), l.Other.harm())

@@ -126,6 +126,9 @@ func (s *searcher) catalog(env *Env) {
 			s.add(m, found)
 		}
 	}
+	if seesImports(env.rights()) {
+		s.imports(env.View)
+	}
 	var details []string
 	for n := range within(s, wire.SearchNodes, env.View.EachNode()) {
 		details = appendPairs(append(details[:0], n.Address), n.Meta)
@@ -141,6 +144,20 @@ func (s *searcher) catalog(env *Env) {
 				m.Rank += rankProxy
 			}
 			s.add(m, n.Service.Service, n.Node.Node, n.Service.ID)
+		}
+	}
+}
+
+// imports adds the services of peers to the group of services. Their path is the name and the peer.
+func (s *searcher) imports(view *state.View) {
+	_, all := view.Imported("").ServiceDump(nil, new(wire.ServiceKindTypical))
+	found := map[[2]string]bool{}
+	for _, n := range all[:min(len(all), maxSearched)] {
+		path := [2]string{n.Service.Service, n.Service.PeerName}
+		address := cmp.Or(n.Service.Address, n.Node.Address) + ":" + strconv.Itoa(n.Service.Port)
+		if m, ok := s.match(n.Service.Service, append([]string{n.Service.PeerName, address}, n.Service.Tags...)...); ok && !found[path] {
+			found[path] = true
+			s.add(m, path[:]...)
 		}
 	}
 }

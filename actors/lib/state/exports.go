@@ -62,10 +62,7 @@ func (q *Queries) ExportedTo(ws memdb.WatchSet, peer string) (uint64, []wire.Ser
 
 // IsExported reports whether the exported-services entry lets a peer see a service.
 func (q *Queries) IsExported(service, peer string) bool {
-	return slices.ContainsFunc(q.exports(nil), func(s api.ExportedService) bool {
-		return (s.Name == service || s.Name == wire.WildcardName) &&
-			slices.ContainsFunc(s.Consumers, func(c api.ServiceConsumer) bool { return c.Peer == peer })
-	})
+	return configentry.IsExported(q.exports(nil), service, peer)
 }
 
 // isPlainService reports whether a service has an instance that is neither a proxy nor a gateway.

@@ -50,3 +50,11 @@ func checkConsumer(c api.ServiceConsumer) error {
 func Exports(e *api.ExportedServicesConfigEntry) []api.ExportedService {
 	return slices.DeleteFunc(slices.Clone(e.Services), func(s api.ExportedService) bool { return !identity.IncludesDefault(e.Partition, s.Namespace) })
 }
+
+// IsExported reports whether exports let a peer see a service.
+func IsExported(exports []api.ExportedService, service, peer string) bool {
+	return slices.ContainsFunc(exports, func(s api.ExportedService) bool {
+		return (s.Name == service || s.Name == wire.WildcardName) &&
+			slices.ContainsFunc(s.Consumers, func(c api.ServiceConsumer) bool { return c.Peer == peer })
+	})
+}
