@@ -10,6 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
@@ -35,6 +39,14 @@ func newRoutingUI(t *testing.T, versions ...string) routingUI {
 	s := newTestAgent(t)
 	s.cfg.UI.Path = "/ui/"
 	s.addCA(t)
+	format, err := wire.Encode(wire.SystemMetadataRequestType, &wire.SystemMetadataRequest{ // the servers check chains from then on
+		Op: wire.SystemMetadataUpsert, Entry: &wire.SystemMetadataEntry{Key: wire.MetadataIntentionFormat, Value: wire.IntentionsInConfigEntries},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.index++
+	s.fsm.Apply(&raft.Log{Index: s.index, Data: format})
 	u := routingUI{t, s, s.api(t)}
 	for i, v := range versions {
 		u.register(fmt.Sprint("n", i), `"Service": {"Service": "web"}`)
@@ -163,6 +175,17 @@ func TestUICanaryIsValidatedAsAWhole(t *testing.T) {
 	// The remedy works: the servers let a service change its protocol before its listener does.
 	u.write(fmt.Sprintf(ingress, "tcp", "web"), webIsHTTP, fmt.Sprintf(ingress, "http", "web"), webSubsets, fmt.Sprintf(webRouter, "/admin"))
 	u.want(u.preview(), http.StatusOK, "Start the canary", "Requests that match route 1 will go to v1 (", "All other requests will go to v1 with 50 %")
+}
+
+// TestUnchangedIngressEntry writes a gateway's entry again after the service behind its TCP listener has become HTTP, which Consul accepts.
+func TestUnchangedIngressEntry(t *testing.T) {
+	const ingress = `{"Kind": "ingress-gateway", "Name": "edge", "Listeners": [{"Port": %d, "Services": [{"Name": "web"}]}]}`
+	u := newRoutingUI(t)
+	u.write(fmt.Sprintf(ingress, 1), webIsHTTP)
+	u.want(call(u.api, "PUT", "/v1/config", fmt.Sprintf(ingress, 1)), http.StatusOK, "true")
+	u.want(call(u.api, "PUT", "/v1/config?cas=0", fmt.Sprintf(ingress, 1)), http.StatusOK, "false")
+	u.want(call(u.api, "PUT", "/v1/config", fmt.Sprintf(ingress, 2)), http.StatusInternalServerError, "does not match defined listener protocol")
+	u.write(`{"Kind": "service-defaults", "Name": "web", "Protocol": "tcp"}`, fmt.Sprintf(ingress, 2))
 }
 
 func TestUIDeletionSaysWhatHappens(t *testing.T) {
