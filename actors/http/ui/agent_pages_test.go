@@ -8,6 +8,7 @@ import (
 	conditions "github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestAdviceIsNotAProblem(t *testing.T) {
@@ -36,6 +37,12 @@ func TestServersPage(t *testing.T) {
 
 	api.answers["/v1/operator/status"], api.answers["/v1/operator/autopilot/state"] = "500 timeout", "500 timeout"
 	inOrder(t, shown(), `status cannot be read|data-key="p1"><td><span class="status unknown">|data-key="p2"><td><span class="status unknown">`)
+	if strings.Contains(shown(), "no leader") {
+		t.Error("the page says that there is no leader")
+	}
+
+	api.answers["/v1/operator/raft/configuration"] = wire.RaftConfigurationResponse{NoLeaderBecause: "one is missing", Servers: []*wire.RaftServer{{ID: "p1", Voter: true}}}
+	inOrder(t, shown(), `no leader|one is missing|status unknown`)
 }
 
 func TestActorsHaveStartTimes(t *testing.T) {
