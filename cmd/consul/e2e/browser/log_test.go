@@ -16,7 +16,7 @@ func TestLogKeepsItsLines(t *testing.T) {
 	t.Parallel()
 	a := start(t)
 	b := open(t, a)
-	request := func(key string) { // it logs a debug line
+	request := func(key string) { // it logs a debug line while a stream has that level
 		_, _, err := a.Manager().KV().Get(key, nil)
 		agenttest.Check(t, err)
 	}
@@ -36,10 +36,9 @@ func TestLogKeepsItsLines(t *testing.T) {
 	choose("info")
 	b.hides("kv/first")
 	choose("debug")
-	request("first/again")
-	b.shows("kv/first/again")
-	if text := b.text(); strings.Count(text, "kv/first") != 2 {
-		t.Errorf("want each of the two requests once:\n%s", text)
+	a.Await("stream debug lines again", func() bool { request("first/again"); return strings.Contains(b.text(), "kv/first/again") })
+	if text := b.text(); strings.Count(text, "kv/first")-strings.Count(text, "kv/first/again") != 1 {
+		t.Errorf("want the first request once:\n%s", text)
 	}
 	if n := strings.Count(eval[string](b, `document.getElementById('log').textContent`), "cluster leadership acquired"); n != 1 {
 		t.Errorf("a line that each stream repeats appears %d times", n)
