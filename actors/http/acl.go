@@ -123,7 +123,7 @@ func (c aclChange[A, R]) handle(r *request) (*answer, error) {
 			return nil, err
 		}
 	}
-	err := r.access().Invoke(r.Context(), c.method, any(args).(wire.Request), reply)
+	err := r.invokeACL(c.method, any(args).(wire.Request), reply)
 	switch {
 	case c.object != "" && errors.Is(err, endpoint.ErrNoSuchObject):
 		return nil, newError(http.StatusNotFound, fmt.Sprintf("Cannot find %s to delete", c.object))

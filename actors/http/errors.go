@@ -85,6 +85,10 @@ func asHTTPError(err error) *httpError {
 	switch {
 	case errors.Is(err, messages.ErrInvalidUpdate), errors.Is(err, endpoint.ErrValuesNotKept):
 		e.status = http.StatusBadRequest
+	case errors.Is(err, wire.ErrInvalidRequest), errors.Is(err, wire.ErrCASSecondary):
+		e.status, e.text = http.StatusBadRequest, strings.TrimPrefix(wire.TextFrom(err, wire.ErrInvalidRequest, wire.ErrCASSecondary), wire.ErrInvalidRequest.Error()+": ")
+	case errors.Is(err, wire.ErrCASConflict):
+		e.status, e.text = http.StatusConflict, wire.TextFrom(err, wire.ErrCASConflict)
 	case errors.Is(err, endpoint.ErrTokenUnchecked):
 		e.status, e.retry, e.text = http.StatusServiceUnavailable, true, wire.TextFrom(err, endpoint.ErrTokenUnchecked)
 	case wire.IsDenied(err):

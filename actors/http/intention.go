@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-uuid"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -207,7 +208,8 @@ func intentionPutExact(r *request) (*answer, error) {
 	}
 	i.ID, i.SourcePeer, i.SourceName, i.DestinationName = "", source.Peer, source.Name, destination
 	i.SourceNS, i.SourcePartition, i.DestinationNS, i.DestinationPartition = "", "", "", ""
-	return jsonAnswer(true), r.applyIntentionByName(wire.IntentionUpsert, i)
+	_, err = r.applyIntention(wire.IntentionUpsert, i)
+	return jsonAnswer(true), err
 }
 
 // intentionDeleteExact deletes the intention of a source and a destination, if there is
@@ -220,23 +222,24 @@ func intentionDeleteExact(r *request) (*answer, error) {
 	if err := r.mayThere(acl.IntentionWrite(destination)); err != nil {
 		return nil, err
 	}
-	return jsonAnswer(true), r.applyIntentionByName(wire.IntentionDelete, &wire.Intention{SourcePeer: source.Peer, SourceName: source.Name, DestinationName: destination})
+	_, err = r.applyIntention(wire.IntentionDelete, &wire.Intention{SourcePeer: source.Peer, SourceName: source.Name, DestinationName: destination})
+	return jsonAnswer(true), err
 }
 
-// applyIntention changes an intention that has an ID, and returns the ID.
-func (r *request) applyIntention(op wire.IntentionOp, i *wire.Intention) (string, error) {
+// applyIntention changes an intention, and returns its ID if it has one.
+func (r *request) applyIntention(op wire.IntentionOp, i *wire.Intention) (id string, err error) {
 	if err := r.checkTenancy(refuseTenancy); err != nil {
 		return "", err
 	}
-	return r.access().ApplyIntention(r.Context(), &wire.IntentionRequest{Datacenter: r.datacenter(), Op: op, Intention: i})
-}
-
-// applyIntentionByName sets or deletes the intention for a source and a destination.
-func (r *request) applyIntentionByName(op wire.IntentionOp, i *wire.Intention) error {
-	if err := r.checkTenancy(refuseTenancy); err != nil {
-		return err
+	switch args := (&wire.IntentionRequest{Datacenter: r.datacenter(), Op: op, Intention: i}); {
+	case r.has("cas"):
+		err = r.invokeCAS(dispatch.IntentionApplyCAS, args, &i.ModifyIndex, &id)
+		return id, err
+	case i.ID == "" && op != wire.IntentionCreate:
+		return "", r.access().ApplyIntentionByName(r.Context(), args)
+	default:
+		return r.access().ApplyIntention(r.Context(), args)
 	}
-	return r.access().ApplyIntentionByName(r.Context(), &wire.IntentionRequest{Datacenter: r.datacenter(), Op: op, Intention: i})
 }
 
 // intention reads an intention from the body.

@@ -66,17 +66,17 @@ func intentionOperations() []openapi.Operation {
 		{Request: "GET /v1/connect/intentions/exact", ID: "getIntention", Summary: "Get the intention for a source and a destination",
 			Permission: "intention:read", Query: consistencyQuery + "source destination", Response: openapi.JSON[shownIntention](), Other: notFoundText()},
 		{Request: "PUT /v1/connect/intentions/exact", ID: "putIntention", Summary: "Create or replace the intention for a source and a destination",
-			Permission: "intention:write", Query: "dc source destination", Body: openapi.JSON[wire.Intention](), Response: openapi.JSON[bool]()},
+			Permission: "intention:write", Query: "dc cas source destination", Body: openapi.JSON[wire.Intention](), Response: openapi.JSON[bool]()},
 		{Request: "DELETE /v1/connect/intentions/exact", ID: "deleteIntention", Summary: "Delete the intention for a source and a destination",
-			Permission: "intention:write", Query: "dc source destination", Response: openapi.JSON[bool]()},
+			Permission: "intention:write", Query: "dc cas source destination", Response: openapi.JSON[bool]()},
 		{Request: "POST /v1/connect/intentions", ID: "createIntentionWithID", Summary: "Create an intention that has an ID",
-			Permission: "intention:write", Query: "dc", Body: openapi.JSON[wire.Intention](), Response: openapi.JSON[idResponse]()},
+			Permission: "intention:write", Query: "dc cas", Body: openapi.JSON[wire.Intention](), Response: openapi.JSON[idResponse]()},
 		{Request: "GET /v1/connect/intentions/{id}", ID: "getIntentionByID", Summary: "Get an intention by its ID",
 			Permission: "filtered by intention:read", Query: consistencyQuery, Response: openapi.JSON[shownIntention](), Other: notFoundText()},
 		{Request: "PUT /v1/connect/intentions/{id}", ID: "updateIntentionByID", Summary: "Replace an intention by its ID",
-			Permission: "intention:write", Query: "dc", Body: openapi.JSON[wire.Intention](), Response: openapi.JSON[idResponse]()},
+			Permission: "intention:write", Query: "dc cas", Body: openapi.JSON[wire.Intention](), Response: openapi.JSON[idResponse]()},
 		{Request: "DELETE /v1/connect/intentions/{id}", ID: "deleteIntentionByID", Summary: "Delete an intention by its ID",
-			Permission: "intention:write", Query: "dc", Response: openapi.JSON[bool]()},
+			Permission: "intention:write", Query: "dc cas", Response: openapi.JSON[bool]()},
 	}
 }
 

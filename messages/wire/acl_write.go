@@ -5,6 +5,7 @@ type ACLTokenSetRequest struct {
 	ACLToken   ACLToken
 	Create     bool // the token must not exist
 	Datacenter string
+	Precondition
 	WriteRequest
 }
 
@@ -15,6 +16,7 @@ func (r *ACLTokenSetRequest) RequestDatacenter() string { return r.Datacenter }
 type ACLTokenDeleteRequest struct {
 	TokenID    string // the accessor
 	Datacenter string
+	Precondition
 	WriteRequest
 }
 
@@ -25,6 +27,7 @@ func (r *ACLTokenDeleteRequest) RequestDatacenter() string { return r.Datacenter
 type ACLPolicySetRequest struct {
 	Policy     ACLPolicy
 	Datacenter string
+	Precondition
 	WriteRequest
 }
 
@@ -35,6 +38,7 @@ func (r *ACLPolicySetRequest) RequestDatacenter() string { return r.Datacenter }
 type ACLPolicyDeleteRequest struct {
 	PolicyID   string
 	Datacenter string
+	Precondition
 	WriteRequest
 }
 
@@ -45,6 +49,7 @@ func (r *ACLPolicyDeleteRequest) RequestDatacenter() string { return r.Datacente
 type ACLRoleSetRequest struct {
 	Role       ACLRole
 	Datacenter string
+	Precondition
 	WriteRequest
 }
 
@@ -55,6 +60,7 @@ func (r *ACLRoleSetRequest) RequestDatacenter() string { return r.Datacenter }
 type ACLRoleDeleteRequest struct {
 	RoleID     string
 	Datacenter string
+	Precondition
 	WriteRequest
 }
 
@@ -65,6 +71,7 @@ func (r *ACLRoleDeleteRequest) RequestDatacenter() string { return r.Datacenter 
 type ACLBindingRuleSetRequest struct {
 	BindingRule ACLBindingRule
 	Datacenter  string
+	Precondition
 	WriteRequest
 }
 
@@ -75,6 +82,7 @@ func (r *ACLBindingRuleSetRequest) RequestDatacenter() string { return r.Datacen
 type ACLBindingRuleDeleteRequest struct {
 	BindingRuleID string
 	Datacenter    string
+	Precondition
 	WriteRequest
 }
 
@@ -85,6 +93,7 @@ func (r *ACLBindingRuleDeleteRequest) RequestDatacenter() string { return r.Data
 type ACLAuthMethodSetRequest struct {
 	AuthMethod ACLAuthMethod
 	Datacenter string
+	Precondition
 	WriteRequest
 }
 
@@ -95,6 +104,7 @@ func (r *ACLAuthMethodSetRequest) RequestDatacenter() string { return r.Datacent
 type ACLAuthMethodDeleteRequest struct {
 	AuthMethodName string
 	Datacenter     string
+	Precondition
 	WriteRequest
 }
 

@@ -485,7 +485,7 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 		}
 		return messages.ErrNotLeader
 	}
-	if duration, ok := timed[r.method.Name()]; ok {
+	if duration, ok := timed[strings.TrimSuffix(r.method.Name(), endpoint.CASSuffix)]; ok {
 		defer duration.Since(time.Now())
 	}
 	switch m := r.method.(type) {

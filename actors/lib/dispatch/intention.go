@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-uuid"
 
+	"github.com/actor-consul/consul/actors/lib/acl"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/lib/identity"
@@ -20,6 +21,15 @@ import (
 
 // IntentionApply changes an intention. The leader executes it. The rights are those to the config entry.
 var IntentionApply = &Operation[wire.IntentionRequest, string]{Method: "Intention.Apply", Traits: endpoint.PrimaryUnlessInternal, Run: intentionApply}
+
+// IntentionApplyCAS is IntentionApply if the stored intention has the request's ModifyIndex, which is the index of its config entry.
+// With 0, the intention must not exist.
+var IntentionApplyCAS = &Operation[wire.IntentionRequest, string]{
+	Method: "Intention.ApplyCAS", Traits: endpoint.PrimaryUnlessInternal,
+	Run: func(ctx context.Context, a Access, args *wire.IntentionRequest, reply *string) error {
+		return applyIntention(ctx, a, args, reply, true)
+	},
+}
 
 // ApplyIntention creates, updates or deletes an intention that has an ID, and returns the ID. The leader must make the change:
 // Consul's servers drop the IDs from a config entry that an agent writes, and reject its intentions' metadata.
@@ -82,6 +92,10 @@ func (a Access) hasPeerSource(ctx context.Context, i *wire.Intention, datacenter
 var errSamenessGroup = errors.New("SourceSamenessGroup: Sameness groups are a Consul Enterprise feature; create an intention for each cluster peer instead")
 
 func intentionApply(ctx context.Context, a Access, args *wire.IntentionRequest, reply *string) error {
+	return applyIntention(ctx, a, args, reply, false)
+}
+
+func applyIntention(ctx context.Context, a Access, args *wire.IntentionRequest, reply *string, cas bool) error {
 	i := new(wire.Intention)
 	if args.Intention != nil {
 		*i = *args.Intention
@@ -117,6 +131,9 @@ func intentionApply(ctx context.Context, a Access, args *wire.IntentionRequest, 
 	default:
 		return fmt.Errorf("Invalid Intention operation: %v", args.Op)
 	}
+	if cas {
+		change = a.ifUnchanged(i, change)
+	}
 	if err := a.ChangeIntentions(ctx, args.Datacenter, change); err != nil {
 		return err
 	}
@@ -128,10 +145,38 @@ func intentionApply(ctx context.Context, a Access, args *wire.IntentionRequest, 
 // hold intentions. nil: nothing changes.
 type IntentionChange func([]wire.ConfigEntry) (*wire.ServiceIntentions, error)
 
+// ifUnchanged makes a change conditional on the ModifyIndex of i. The entry's own check-and-set covers the time until the write.
+func (a Access) ifUnchanged(i *wire.Intention, change IntentionChange) IntentionChange {
+	return func(entries []wire.ConfigEntry) (*wire.ServiceIntentions, error) {
+		var index uint64
+		for _, stored := range wire.Intentions(entries) {
+			byName := i.ID == "" && stored.DestinationName == i.DestinationName && stored.Source().String() == i.Source().String()
+			if byName || i.ID != "" && stored.ID == i.ID {
+				index = stored.ModifyIndex
+			}
+		}
+		var denied error
+		if i.DestinationName != "" {
+			denied = a.May(acl.IntentionWrite(i.DestinationName))
+		}
+		e, err := change(entries)
+		if conflict := endpoint.CheckIndex(index, i.ModifyIndex); err == nil || index == 0 && i.ID != "" { // as for ACL objects, validation is first
+			err = cmp.Or(conflict, err)
+		}
+		return e, cmp.Or(denied, err)
+	}
+}
+
 // SetIntention adds an intention, or replaces the one for the same source.
 func SetIntention(i *wire.Intention) IntentionChange {
 	return func(entries []wire.ConfigEntry) (*wire.ServiceIntentions, error) {
 		was := configentry.IntentionsOf(entries, i.DestinationName)
+		for _, e := range entries {
+			if was == nil && identity.Equal(e.GetName(), i.DestinationName) {
+				return nil, fmt.Errorf("%w: %q already has intentions, and destinations cannot differ only in case; use that spelling instead of %q",
+					wire.ErrInvalidRequest, e.GetName(), i.DestinationName)
+			}
+		}
 		if was != nil && i.SourcePeer != "" {
 			was = withoutLiteral(was, i.Source())
 		}

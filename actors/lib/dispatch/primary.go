@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/messages"
@@ -38,8 +39,11 @@ func (r *invocation) redirectToPrimary() error {
 	if args, ok := r.args.(*wire.ConfigEntryRequest); ok && args.Entry != nil && args.Entry.GetKind() == "exported-services" && args.Datacenter != primary {
 		return fmt.Errorf("%w Write it in the primary datacenter, with -datacenter=%s or ?dc=%[2]s; it exports the services there", errExportedServices, primary)
 	}
-	if args, ok := r.args.(*wire.ACLTokenSetRequest); ok && args.ACLToken.Local && r.method.Name() == endpoint.ACLTokenSet.Name() {
+	if args, ok := r.args.(*wire.ACLTokenSetRequest); ok && args.ACLToken.Local && r.method.Name() != endpoint.ACLTokenClone.Name() {
 		return fmt.Errorf("%w %s", errLocalTokens, primary) // it would be valid in the primary datacenter, and not here
+	}
+	if endpoint.IsCAS(r.method) && !strings.EqualFold(r.args.RequestDatacenter(), primary) { // a replica's index could match by chance
+		return fmt.Errorf("%w: read and write the object with ?dc=%s", wire.ErrCASSecondary, primary)
 	}
 	reflect.ValueOf(r.args).Elem().FieldByName("Datacenter").SetString(primary)
 	r.redirected = true
@@ -82,7 +86,7 @@ func (r *invocation) belongsToPrimary() bool {
 
 // ofLocalToken reports whether a request writes a token that is valid in this datacenter only.
 func (r *invocation) ofLocalToken() bool {
-	if args, ok := r.args.(*wire.ACLTokenSetRequest); ok && r.method.Name() == endpoint.ACLTokenSet.Name() {
+	if args, ok := r.args.(*wire.ACLTokenSetRequest); ok && r.method.Name() != endpoint.ACLTokenClone.Name() {
 		return args.ACLToken.Local
 	}
 	if !r.cfg.Status.Load().Leads() {

@@ -30,9 +30,13 @@ func (r *invocation) write(ctx context.Context, m endpoint.WriteMethod) error {
 	return r.propose(ctx, m, body, anyTerm)
 }
 
-// exclusiveKeys returns the keys whose locks a write acquires, and the IDs that it claims in the current catalog.
+// exclusiveKeys returns the keys whose locks a write acquires, and the IDs that it claims in the current catalog. It also returns
+// the key of an ACL object, so that no write to it is in flight while a check-and-set compares its index.
 func (r *invocation) exclusiveKeys() []string {
 	keys := keysToLock(r.args)
+	if key, _ := endpoint.ACLObject(r.cfg.View(), r.args); key != "" {
+		return []string{key}
+	}
 	if view := r.cfg.View(); r.cfg.ACL.Enabled || endpoint.AffectsMovedChecks(view, r.args) {
 		keys = append(keys, endpoint.ClaimedIDs(view, r.args)...)
 	}

@@ -27,6 +27,8 @@ var Methods = []Method{
 	&ACLRoleRead, &ACLRoleList, &ACLRoleBatchRead, &ACLRoleResolve, &ACLRoleSet, &ACLRoleDelete,
 	&ACLAuthMethodRead, &ACLAuthMethodList, &ACLAuthMethodSet, &ACLAuthMethodDelete,
 	&ACLBindingRuleRead, &ACLBindingRuleList, &ACLBindingRuleSet, &ACLBindingRuleDelete,
+	aclCAS{&ACLTokenSet}, aclCAS{&ACLPolicySet}, aclCAS{&ACLRoleSet}, aclCAS{&ACLAuthMethodSet}, aclCAS{&ACLBindingRuleSet},
+	aclCAS{&ACLTokenDelete}, aclCAS{&ACLPolicyDelete}, aclCAS{&ACLRoleDelete}, aclCAS{&ACLAuthMethodDelete}, aclCAS{&ACLBindingRuleDelete},
 	&ACLOIDCMethods, &ACLLogout, &ACLAuthorize, &ACLReplicationStatus,
 	&ReplicaSnapshot, &ReplicaChanges,
 }

@@ -78,6 +78,9 @@ func ErrorAtConsul(m Method) error {
 	case "Replica":
 		return wire.ErrNoReplicas
 	}
+	if IsCAS(m) {
+		return wire.ErrUnknownMethod
+	}
 	return nil
 }
 

@@ -220,7 +220,7 @@ func TestEveryWriteHasAGenerator(t *testing.T) {
 		methods[g.method], types[g.entryType] = true, true
 	}
 	for _, m := range endpoint.Methods {
-		if _, writes := m.(endpoint.WriteMethod); writes && !methods[m.Name()] {
+		if _, writes := m.(endpoint.WriteMethod); writes && !methods[strings.TrimSuffix(m.Name(), endpoint.CASSuffix)] {
 			t.Errorf("%s has no generator", m.Name())
 		}
 	}
@@ -239,7 +239,7 @@ func TestEveryWriteHasAGenerator(t *testing.T) {
 
 // operationsWithoutOwnEntries do not change the state, or only by calling write endpoints.
 var operationsWithoutOwnEntries = []string{
-	"Catalog.Maintenance", "Intention.Apply", "ConnectCA.Rotate", "ConnectCA.Sign", "ConnectCA.SignIntermediate", "ConnectCA.Status", "Mesh.ReportTroubles", "Mesh.Troubles",
+	"Catalog.Maintenance", "Intention.Apply", "Intention.ApplyCAS", "ConnectCA.Rotate", "ConnectCA.Sign", "ConnectCA.SignIntermediate", "ConnectCA.Status", "Mesh.ReportTroubles", "Mesh.Troubles",
 	"Operator.AutopilotState", "Operator.ServerHealth", "Operator.RaftGetConfiguration", "Operator.RaftRemovePeerByAddress",
 	"Operator.RaftRemovePeerByID", "Operator.TransferLeader", "Peering.Describe", "PreparedQuery.Execute", "PreparedQuery.ExecuteRemote",
 	"PreparedQuery.Explain", "Session.Renew", "Health.ServiceDigests", operations.AutoConfigure.Name(), operations.ACLOIDCAuthURL.Name(),
