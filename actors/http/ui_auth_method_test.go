@@ -68,7 +68,7 @@ func TestAuthMethodPages(t *testing.T) {
 	}
 	rule = page + "/rules/" + id
 	shows(t, "a rule", call(a, "GET", rule+"/edit", ""), http.StatusOK, `value.team == "web"</textarea>|selected>templated-policy|value="builtin/service ${value.team}"`)
-	shows(t, "an old version", submit(t, a, rule+"/edit", "index", "1", "type", "node", "gives", "oak"), http.StatusConflict, "Edit conflict|templated-policy builtin/service")
+	shows(t, "an old version", submit(t, a, rule+"/edit", "index", "1", "type", "node", "gives", "oak"), http.StatusConflict, "Edit conflict|templated-policy|builtin/service")
 	leads(rule+"/edit", page, "type", "node", "gives", "oak")
 	shows(t, "the auth method", call(a, "GET", page, ""), http.StatusOK, "after 30m|node oak|every login|"+id+"/edit|"+id+"/delete")
 

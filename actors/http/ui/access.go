@@ -95,7 +95,7 @@ func (r *pageRequest) usersOf(bind, id, name string) (*users, error) {
 		return nil, err
 	}
 	for _, rule := range rules {
-		if rule.BindType == bind && rule.BindName == name {
+		if rule.BindType == bind && strings.EqualFold(rule.BindName, name) {
 			u.Logins = append(u.Logins, rule)
 		}
 	}

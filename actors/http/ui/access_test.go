@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"html"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -52,8 +53,8 @@ var accessTests = map[string]string{ // the texts that a page shows in this orde
 	"acls/tokens?filter=db":                         `No token matches`,
 	"acls/tokens/t":                                 `<h1>web|/edit">Edit|?secret=show">Show</a>|<pre>web</pre>|is denied`,
 	"acls/tokens/t?secret=show":                     `s3cret`,
-	"acls/tokens/t/edit":                            `name="index" value="7"|value="p" checked|value="r" checked|web:dc1</textarea>|builtin/dns</textarea>`,
-	"acls/tokens/create":                            `name="index" value="0"|value="p">|name="ttl"`,
+	"acls/tokens/t/edit":                            `name="index"|value="p" checked|value="r" checked|web:dc1</textarea>|builtin/dns</textarea>`,
+	"acls/tokens/create":                            `value="p">|name="ttl"`,
 	"acls/tokens/t/clone":                           `value="web"`,
 	"acls/tokens/t/delete":                          `Delete the token web?|lose access immediately|Keep it`,
 	"acls/policies":                                 `acls/policies/p">web`,
@@ -70,10 +71,10 @@ var accessTests = map[string]string{ // the texts that a page shows in this orde
 	"acls/auth-methods":                             `auth-methods/m">m</a>|jwt`,
 	"acls/auth-methods/m":                           `after 1h|&#34;Issuer&#34;: &#34;web&#34;|policy <a href="/ui/dc1/acls/policies/p">web|if <code>web|/acls/auth-methods/m/rules/b/edit`,
 	"acls/auth-methods/~/create":                    `aria-current="page">Auth methods|Create an auth method</h1>`,
-	"acls/auth-methods/m/edit":                      `name="index" value="7"|value="web"|value="1h"|&#34;Issuer&#34;: &#34;web&#34;`,
+	"acls/auth-methods/m/edit":                      `name="index"|value="web"|value="1h"|&#34;Issuer&#34;: &#34;web&#34;`,
 	"acls/auth-methods/m/delete":                    `Delete the auth method m?|1 token|1 binding rule|if <code>web|Keep it`,
 	"acls/auth-methods/m/rules/create":              `Add a binding rule to m|value.web == &#34;web&#34;`,
-	"acls/auth-methods/m/rules/b/edit":              `name="index" value="7"|web</textarea>|selected>policy|value="web"`,
+	"acls/auth-methods/m/rules/b/edit":              `name="index"|web</textarea>|selected>policy|value="web"`,
 	"acls/auth-methods/m/rules/b/delete":            `Delete the binding rule for policy web?|New logins through m|Keep it`,
 	"acls/explain":                                  `Explain</button>`,
 	"acls/explain?resource=key&access=write&name=a": `denied|policies/p">web</a>|A "deny" overrides|key &#34;a&#34; { policy = &#34;write&#34; }`,
@@ -142,6 +143,13 @@ func recorded(api *fakeAPI) (http.Handler, *string) {
 	})), sent
 }
 
+// withVersion returns a form with the version that its page has now, unless it has another.
+func withVersion(h http.Handler, page string, form url.Values) url.Values {
+	sent := url.Values{"index": filledIn(get(h, page).Body.String())["index"]}
+	maps.Copy(sent, form)
+	return sent
+}
+
 func TestAccessChanges(t *testing.T) {
 	api := withAccess(cluster("web"), "web")
 	api.answers["/v1/acl/token"] = api.answers["/v1/acl/token/t"]
@@ -149,7 +157,7 @@ func TestAccessChanges(t *testing.T) {
 	api.answers["/v1/acl/bootstrap"] = api.answers["/v1/acl/token/t"]
 	api.answers["/v1/acl/auth-method"] = true
 	h, sent := recorded(api)
-	rights := url.Values{"index": {"7"}, "description": {" d "}, "policy": {"p", "q"}, "role": {"r"}, "services": {"web:dc1,dc2\r\n\r\ndb"}, "nodes": {"oak"}, "templates": {"builtin/service web:dc2"}}
+	rights := url.Values{"description": {" d "}, "policy": {"p", "q"}, "role": {"r"}, "services": {"web:dc1,dc2\r\n\r\ndb"}, "nodes": {"oak"}, "name": {"web"}, "templates": {"builtin/service web:dc2"}}
 	rightsSent := `"Policies":[{"ID":"p","Name":""},{"ID":"q","Name":""}]|"ServiceIdentities":[{"ServiceName":"web","Datacenters":["dc1","dc2"]},{"ServiceName":"db"}]|{"NodeName":"oak","Datacenter":"dc1"}|{"TemplateName":"builtin/service","TemplateVariables":{"name":"web"},"Datacenters":["dc2"]}`
 	tests := []struct {
 		page string
@@ -158,22 +166,22 @@ func TestAccessChanges(t *testing.T) {
 		next string
 	}{
 		{"acls/tokens/t/edit", rights, "PUT /v1/acl/token/t?|\"AccessorID\":\"t\"|\"Description\":\"d\"|" + rightsSent, "acls/tokens/t"},
-		{"acls/tokens/create", url.Values{"ttl": {"8 h"}, "local": {"1"}}, `PUT /v1/acl/token?|"Local":true|"ExpirationTTL":"8h"`, "acls/tokens/t?secret=show"},
+		{"acls/tokens/create", url.Values{"ttl": {"8 h"}, "local": {"1"}}, `PUT /v1/acl/token?|"Local":true|"ExpirationTTL":28800000000000`, "acls/tokens/t?secret=show"},
 		{"acls/tokens/t/clone", url.Values{"description": {"copy"}}, `PUT /v1/acl/token/t|clone?|{"Description":"copy"}`, "acls/tokens/t?secret=show"},
 		{"acls/tokens/t/delete", nil, `DELETE /v1/acl/token/t?`, "acls/tokens"},
 		{"acls/policies/create", url.Values{"name": {"n"}, "rules": {"a\r\nb"}, "datacenters": {"dc1, dc2"}}, `PUT /v1/acl/policy?|"Rules":"a\nb"|["dc1","dc2"]`, "acls/policies/p"},
-		{"acls/policies/p/edit", url.Values{"index": {"7"}, "name": {"n"}}, `PUT /v1/acl/policy/p?|"ID":"p","Name":"n"`, "acls/policies/p"},
+		{"acls/policies/p/edit", url.Values{"name": {"n"}, "anyway": {"n"}}, `PUT /v1/acl/policy/p?|"ID":"p","Name":"n"`, "acls/policies/p"},
 		{"acls/policies/p/delete", nil, `DELETE /v1/acl/policy/p?`, "acls/policies"},
 		{"acls/roles/r/edit", rights, "PUT /v1/acl/role/r?|\"Description\":\"d\"|" + rightsSent, "acls/roles/r"},
 		{"acls/roles/r/delete", nil, `DELETE /v1/acl/role/r?`, "acls/roles"},
-		{"acls/auth-methods/m/edit", url.Values{"index": {"7"}, "ttl": {"90m"}, "config": {"{}"}}, `PUT /v1/acl/auth-method?|"MaxTokenTTL":"1h30m0s","Name":"m","Type":"jwt"|"Config":{}`, "acls/auth-methods/m"},
+		{"acls/auth-methods/m/edit", url.Values{"ttl": {"90m"}, "config": {"{}"}}, `PUT /v1/acl/auth-method?|"MaxTokenTTL":"1h30m0s","Name":"m","Type":"jwt"|"Config":{}`, "acls/auth-methods/m"},
 		{"acls/auth-methods/m/delete", nil, `DELETE /v1/acl/auth-method/m?`, "acls/auth-methods"},
-		{"acls/auth-methods/m/rules/b/edit", url.Values{"index": {"7"}, "type": {"role"}, "gives": {" r "}}, `PUT /v1/acl/binding-rule/b?|"ID":"b"|"AuthMethod":"m"|"BindType":"role","BindName":"r"`, "acls/auth-methods/m"},
+		{"acls/auth-methods/m/rules/b/edit", url.Values{"type": {"role"}, "gives": {" r "}}, `PUT /v1/acl/binding-rule/b?|"ID":"b"|"AuthMethod":"m"|"BindType":"role","BindName":"r"`, "acls/auth-methods/m"},
 		{"acls/auth-methods/m/rules/b/delete", nil, `DELETE /v1/acl/binding-rule/b?`, "acls/auth-methods/m"},
 		{"acls/bootstrap", nil, `PUT /v1/acl/bootstrap?`, "acls/tokens/t?secret=show"},
 	}
 	for _, tt := range tests {
-		got := post(h, "/ui/dc1/"+tt.page, tt.form)
+		got := post(h, "/ui/dc1/"+tt.page, withVersion(h, "/ui/dc1/"+tt.page, tt.form))
 		if got.Code != http.StatusSeeOther || got.Header().Get("Location") != "/ui/dc1/"+tt.next {
 			t.Errorf("%s: %d to %q, want %q: %s", tt.page, got.Code, got.Header().Get("Location"), tt.next, got.Body)
 		}
@@ -195,9 +203,9 @@ func TestRefusedAccess(t *testing.T) {
 	if *sent != "" || got.Code != http.StatusConflict {
 		t.Errorf("a token that somebody else has changed: %d, and the API got %s", got.Code, *sent)
 	}
-	shows(t, got.Body.String(), "a token that somebody else has changed", `Edit conflict|service web:dc1|name="index" value="7"|value="typed"|value="p">`)
+	shows(t, got.Body.String(), "a token that somebody else has changed", `Edit conflict|web:dc1|value="typed"|value="p" checked`)
 
-	got = post(h, "/ui/dc1/acls/roles/r/edit", url.Values{"index": {"7"}, "nodes": {"oak:dc1,dc2"}})
+	got = post(h, "/ui/dc1/acls/roles/create", url.Values{"nodes": {"oak:dc1,dc2"}})
 	shows(t, got.Body.String(), "a node in two datacenters", `A node identity takes one datacenter|oak:dc1,dc2</textarea>`)
 }
 

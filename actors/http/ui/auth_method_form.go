@@ -1,8 +1,10 @@
 package ui
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -29,9 +31,24 @@ func editAuthMethod(r *pageRequest) (any, error) {
 	return form, err
 }
 
+// Version returns the form's hidden field.
+func (f authMethodForm) Version() string { return authMethodFields(f.ACLAuthMethod).version() }
+
+func authMethodFields(m *wire.ACLAuthMethod) formFields {
+	config, _ := settings(m) // it was decoded from JSON
+	return formFields{
+		lineField("description", "Description", m.Description), lineField("locality", "Token locality", cmp.Or(m.TokenLocality, "local")),
+		lineField("ttl", "Tokens expire after", span(m.MaxTokenTTL)), textField("config", "Configuration", config),
+	}
+}
+
+func authMethodEdit(r *pageRequest) objectEdit[wire.ACLAuthMethod] {
+	return objectEdit[wire.ACLAuthMethod]{what: "auth method", path: "/v1/acl/auth-method/", name: r.Part("name"), fields: authMethodFields}
+}
+
 // saveAuthMethod creates or changes an auth method. The name and the type of an existing one stay.
 func saveAuthMethod(r *pageRequest) (string, error) {
-	form := r.http.PostForm
+	form, e := r.http.PostForm, authMethodEdit(r)
 	config, err := typedConfig(form.Get("config"))
 	if err != nil {
 		return "", err
@@ -40,52 +57,31 @@ func saveAuthMethod(r *pageRequest) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	m := &wire.ACLAuthMethod{Name: strings.TrimSpace(form.Get("name")), Type: form.Get("type")}
-	if name := r.Part("name"); name != "" {
-		err = r.unchangedMethod(m, name)
-	} else {
-		err = r.unusedMethod(m.Name)
+	if e.name == "" {
+		e.name, e.taken = strings.TrimSpace(form.Get("name")), func(m *wire.ACLAuthMethod) error {
+			return &Problem{
+				Status: http.StatusConflict, Title: "An auth method already exists with the name " + m.Name, Text: "Nothing was saved.",
+				Remedy: "Choose another name, or edit the existing one.", Next: &menuEntry{Name: "Show it", Link: r.Link("acls", "auth-methods", m.Name)},
+			}
+		}
 	}
-	if err != nil {
-		return "", err
+	if e.name == "" {
+		return "", &Problem{Status: http.StatusBadRequest, Title: "The auth method has no name", Text: "Nothing was saved."}
 	}
-	m.Description, m.TokenLocality, m.MaxTokenTTL, m.Config = strings.TrimSpace(form.Get("description")), form.Get("locality"), ttl, config
-	if err := r.write(http.MethodPut, nil, m, "/v1/acl/auth-method", ""); err != nil {
+	e.write = func(m *wire.ACLAuthMethod, edits url.Values, cas ...string) error {
+		m.Name, m.Type, m.MaxTokenTTL = cmp.Or(m.Name, e.name), cmp.Or(m.Type, form.Get("type")), ttl
+		applyEdit(edits, "description", &m.Description)
+		applyEdit(edits, "locality", &m.TokenLocality)
+		if edits.Has("config") {
+			m.Config = config
+		}
+		return r.write(http.MethodPut, nil, m, "/v1/acl/auth-method", "", cas...)
+	}
+	if err := e.save(r); err != nil {
 		return "", refused(err, "The auth method was not saved").showKey(lines(form.Get("config")))
 	}
-	r.done("Saved the auth method " + m.Name)
-	return r.Link("acls", "auth-methods", m.Name), nil
-}
-
-// unchangedMethod reads an auth method. It returns an error if the method has changed since the user began to edit it.
-func (r *pageRequest) unchangedMethod(into *wire.ACLAuthMethod, name string) error {
-	if err := r.current(into, "/v1/acl/auth-method/", name); err != nil {
-		return err
-	}
-	text, err := settings(into)
-	if err != nil {
-		return err
-	}
-	return r.unchanged(version(into.ModifyIndex), "auth method", text)
-}
-
-// unusedMethod returns an error if there is an auth method with this name, which the API would replace.
-func (r *pageRequest) unusedMethod(name string) error {
-	if name == "" {
-		return &Problem{Status: http.StatusBadRequest, Title: "The auth method has no name", Text: "Nothing was saved."}
-	}
-	was := new(wire.ACLAuthMethod)
-	err := r.current(was, "/v1/acl/auth-method/", name)
-	switch {
-	case notFound(err):
-		return nil
-	case err != nil:
-		return err
-	}
-	return &Problem{
-		Status: http.StatusConflict, Title: "An auth method already exists with the name " + was.Name, Text: "Nothing was saved.",
-		Remedy: "Choose another name, or edit the existing one.", Next: &menuEntry{Name: "Show it", Link: r.Link("acls", "auth-methods", was.Name)},
-	}
+	r.done("Saved the auth method " + e.name)
+	return r.Link("acls", "auth-methods", e.name), nil
 }
 
 // typedConfig returns the configuration of an auth method. It is an object of JSON.
@@ -110,7 +106,7 @@ func typedDuration(text string) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		return 0, &Problem{Status: http.StatusBadRequest, Title: text + " is not a duration", Text: "Nothing was saved.", Remedy: "Write a number with its unit, such as 30m, 8h or 720h."}
+		return 0, &Problem{Status: http.StatusBadRequest, Title: text + " is not a duration", Text: "Nothing was saved.", Remedy: "Write a number with the unit s, m or h, such as 30m, or 168h for 7 days."}
 	}
 	return d, nil
 }
@@ -127,15 +123,11 @@ func removeAuthMethod(r *pageRequest) (any, error) {
 	var err error
 	users.Rules, err = r.bindingRules(m.Name)
 	return removal{
-		What: "the auth method", Name: m.Name, Users: users, Back: r.Link("acls", "auth-methods", m.Name),
+		What: "the auth method", Name: m.Name, Users: users, Back: r.Link("acls", "auth-methods", m.Name), Version: authMethodFields(m).version(),
 		Effect: "Its binding rules and the tokens it issued are also deleted. Clients that use these tokens lose access immediately.",
 	}, err
 }
 
 func deleteAuthMethod(r *pageRequest) (string, error) {
-	if err := r.write(http.MethodDelete, nil, nil, "/v1/acl/auth-method/", r.Part("name")); err != nil {
-		return "", refused(err, "The auth method was not deleted")
-	}
-	r.done("Deleted the auth method " + r.Part("name"))
-	return r.Link("acls", "auth-methods"), nil
+	return authMethodEdit(r).remove(r, r.Link("acls", "auth-methods"))
 }

@@ -1,6 +1,15 @@
 package ui
 
-import "github.com/actor-consul/consul/messages/wire"
+import (
+	"errors"
+	"net/http"
+	"net/url"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/actor-consul/consul/messages/wire"
+)
 
 // bindingRule is a binding rule with the page of what it gives.
 type bindingRule struct {
@@ -40,4 +49,39 @@ func (r *pageRequest) bindingRules(method string) (all []bindingRule, err error)
 		all = append(all, row)
 	}
 	return all, nil
+}
+
+var (
+	// loginVariable matches a part of a bind name that a login fills in.
+	loginVariable = regexp.MustCompile(`\$\{.*?}`)
+	// errNoLogins is the API's error in a datacenter that cannot have binding rules.
+	errNoLogins = wire.NewError("Token replication is required")
+)
+
+// rename applies the edit of a role's or a policy's name. Binding rules refer to the name, so if one can yield the old name, the user
+// must confirm the new one.
+func (r *pageRequest) rename(bind string, name *string, edits url.Values) error {
+	old, form := *name, r.http.PostForm
+	if applyEdit(edits, "name", name); old == "" || strings.EqualFold(old, *name) || *name != "" && form.Get("anyway") == *name {
+		return nil
+	}
+	var rules []*wire.ACLBindingRule
+	if err := r.current(&rules, "/v1/acl/binding-rules", ""); err != nil && !errors.Is(err, errNoLogins) {
+		return err
+	}
+	var affected []string
+	for _, rule := range rules {
+		pattern := loginVariable.ReplaceAllString(strings.ToLower(rule.BindName), "*")
+		if matches, _ := path.Match(pattern, strings.ToLower(old)); matches && rule.BindType == bind { // an invalid name binds nothing
+			affected = append(affected, "auth method "+rule.AuthMethod+": "+bind+" "+rule.BindName)
+		}
+	}
+	if len(affected) == 0 {
+		return nil
+	}
+	form.Set("anyway", *name)
+	return &Problem{
+		Status: http.StatusConflict, Title: "Binding rules refer to the name " + old, Text: "Nothing was saved. After the rename, new logins no longer get this " + bind + " by that name.",
+		Remedy: "Save again to rename it anyway, and then update these binding rules:", Code: strings.Join(affected, "\n"),
+	}
 }

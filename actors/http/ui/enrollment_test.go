@@ -80,3 +80,9 @@ func TestTokensOfAgents(t *testing.T) {
 	}
 	inOrder(t, get(handler(api), "/ui/dc1/acls/tokens").Body.String(), "own-agent")
 }
+
+func TestEnrollmentNamesItsCommands(t *testing.T) {
+	api := agents("web")
+	api.answers["/v1/operator/credentials"], api.answers["/v1/join-tokens"] = struct{}{}, []map[string]string{{"ID": "a1"}}
+	inOrder(t, get(secureHandler(api), "/ui/dc1/acls/enrollment").Body.String(), "a1|consul join-token create|consul join-token revoke ID")
+}

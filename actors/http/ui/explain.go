@@ -1,14 +1,23 @@
 package ui
 
 import (
+	"errors"
 	"fmt"
+	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// protected are the resources that have rights. The last ones have no names.
-var protected = []string{"key", "service", "node", "session", "event", "query", "agent", "intention", "identity", "acl", "operator", "keyring", "mesh", "peering"}
+// protected are the resources that have rights, and unnamed are the ones without names.
+var (
+	protected = append([]string{"key", "service", "node", "session", "event", "query", "agent", "intention", "identity"}, unnamed...)
+	unnamed   = []string{"acl", "operator", "keyring", "mesh", "peering"}
+)
+
+// errInvalidRight matches the API's error for an unknown resource or access. Its status is 500, as in Consul.
+var errInvalidRight = wire.NewError("Invalid ")
 
 // accesses are the kinds of access; the last two are for keys only.
 var accesses = []string{"read", "write", "list", "write-prefix"}
@@ -45,6 +54,9 @@ func explainRight(r *pageRequest) (any, error) {
 	err := r.read(&view.Answer, "/v1/acl/explain", "", "resource", view.Resource, "access", view.Access, "name", view.Name, "accessor", view.Accessor)
 	if err != nil {
 		r.problem = refused(err, "This cannot be evaluated")
+		if errors.Is(err, errInvalidRight) {
+			r.problem.Status, r.problem.Remedy = http.StatusBadRequest, "Choose read or write. Only keys also have list and write-prefix."
+		}
 		return view, nil
 	}
 	view.Rule = ruleFor(view.Resource, view.Access, view.Name)
@@ -61,15 +73,18 @@ func explainRight(r *pageRequest) (any, error) {
 	return view, nil
 }
 
-// ruleFor returns the rule that gives a right.
+// ruleFor returns the rule that gives a right. For a resource with names, the empty name stands for all of them.
 func ruleFor(resource, access, name string) string {
-	switch {
-	case resource == "intention":
-		return fmt.Sprintf("service %q { policy = \"read\" intentions = %q }", name, access)
-	case name == "":
+	if slices.Contains(unnamed, resource) {
 		return fmt.Sprintf("%s = %q", resource, access)
-	case access == "write-prefix":
-		return fmt.Sprintf("%s_prefix %q { policy = \"write\" }", resource, name)
 	}
-	return fmt.Sprintf("%s %q { policy = %q }", resource, name, access)
+	access, prefix := strings.CutSuffix(access, "-prefix")
+	policy := fmt.Sprintf("policy = %q", access)
+	if resource == "intention" {
+		resource, policy = "service", fmt.Sprintf(`policy = "read" intentions = %q`, access)
+	}
+	if prefix || name == "" {
+		resource += "_prefix"
+	}
+	return fmt.Sprintf("%s %q { %s }", resource, name, policy)
 }

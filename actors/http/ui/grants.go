@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -55,27 +56,47 @@ func (g grant) rule() string {
 	return fmt.Sprintf("%s %q { policy = %q }\n", g.Resource, g.Name, g.Access)
 }
 
-// typedRules returns the typed rules followed by the grants. In this order, an error's line number matches the user's text.
-func (r *pageRequest) typedRules() string {
-	rules := ""
+// typedRules returns the typed rules followed by the grants. In this order, an error's line number matches the user's text. A row
+// without a name is skipped only if the user has left its choices alone.
+func (r *pageRequest) typedRules() (rules string, err error) {
 	if typed := lines(r.http.PostForm.Get("rules")); strings.TrimSpace(typed) != "" {
 		rules = strings.TrimRight(typed, "\n") + "\n"
 	}
-	for _, g := range r.Grants() {
-		if g.Name != "" && g.Resource != "" {
+	for i, g := range r.Grants() {
+		switch {
+		case g.Resource == "", g == grant{Access: grantAccesses[0][0], Resource: grantResources[0][0]}:
+		case g.Name == "":
+			return "", &Problem{
+				Status: http.StatusBadRequest, Title: fmt.Sprintf("New permission %d has no name", i+1), Text: "Nothing was saved.",
+				Remedy: "Enter a name. To cover all names, reset that row's choices and add this custom rule:", Code: ruleFor(strings.TrimSuffix(g.Resource, "_prefix"), g.Access, ""),
+			}
+		default:
 			rules += g.rule()
 		}
 	}
-	return rules
+	return rules, nil
 }
 
-// withGrants saves the token or role named owner. If the form adds permissions, it first creates a policy for them and appends it to links.
-// If the save fails, it deletes that policy.
-func (r *pageRequest) withGrants(owner string, links *[]wire.ACLLink, save func() error) error {
-	p := &wire.ACLPolicy{Rules: r.typedRules()}
-	if p.Rules == "" {
-		return save()
+// validatedWrite is an objectEdit without its type.
+type validatedWrite interface {
+	validate(*pageRequest) error
+	save(*pageRequest) error
+}
+
+// withGrants saves the token or role named owner. If the form adds permissions, it validates the write, creates a policy for them and
+// appends it to links. If the write is then rejected after all, it deletes that policy.
+func (r *pageRequest) withGrants(owner string, links *[]wire.ACLLink, write validatedWrite) error {
+	rules, err := r.typedRules()
+	if err != nil {
+		return err
 	}
+	if rules == "" {
+		return write.save(r)
+	}
+	if err := write.validate(r); err != nil {
+		return err
+	}
+	p, owner := &wire.ACLPolicy{Rules: rules}, strings.TrimSpace(owner)
 	var all []*wire.ACLPolicyStub
 	if err := r.current(&all, "/v1/acl/policies", ""); err != nil {
 		return err
@@ -84,12 +105,14 @@ func (r *pageRequest) withGrants(owner string, links *[]wire.ACLLink, save func(
 	if owner != "" {
 		p.Description = "Created for " + servicehealth.FirstLine(owner)
 	}
-	if err := r.write(http.MethodPut, p, p, "/v1/acl/policy", ""); err != nil {
-		return refused(err, "The new permissions were not saved").showPlace(p.Rules)
+	create := objectEdit[wire.ACLPolicy]{what: "policy", path: "/v1/acl/policy/", fields: policyFields}
+	create.write = func(_ *wire.ACLPolicy, _ url.Values, cas ...string) error { return create.put(r, p, p, cas) }
+	if err := create.save(r); err != nil {
+		return explain(err).showPlace(p.Rules)
 	}
 	*links = append(*links, wire.ACLLink{ID: p.ID})
-	err := save()
-	if err != nil {
+	err = write.save(r)
+	if err != nil && explain(err).Status != http.StatusServiceUnavailable { // otherwise the write may have linked it
 		_ = r.write(http.MethodDelete, nil, nil, "/v1/acl/policy/", p.ID) // a leftover policy is unlinked, so it grants nothing
 	}
 	return err

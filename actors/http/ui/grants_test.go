@@ -2,6 +2,7 @@ package ui
 
 import (
 	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"strings"
@@ -18,12 +19,16 @@ func TestTokenInOneForm(t *testing.T) {
 		if body, _ := io.ReadAll(r.Body); r.Method == http.MethodPut || r.Method == http.MethodDelete {
 			sent += r.Method + " " + r.URL.Path + " " + string(body) + "\n"
 		}
+		if r.URL.Query().Get("cas") == version(math.MaxUint64) { // the token is valid
+			http.Error(w, wire.ErrCASConflict.Error(), http.StatusConflict)
+			return
+		}
 		api.ServeHTTP(w, r)
 	}))
 	const form = "/ui/dc1/acls/tokens/create"
 	shows(t, get(h, form+"?policy=p&folder=a/").Body.String(), "the form for a policy and a folder", `name="object" value="a/"|value="p" checked`)
 	typed := url.Values{
-		"description": {"Team Search!"}, "access": {"write", "read", "deny"}, "resource": {"key_prefix", "service", "key"},
+		"description": {"Team Search!"}, "access": {"write", "read", "write"}, "resource": {"key_prefix", "service", "key_prefix"},
 		"object": {"/config/prod/search", `a"b`, " "}, "rules": {`operator = "read"`},
 	}
 	post(h, form, typed)

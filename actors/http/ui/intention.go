@@ -1,8 +1,10 @@
 package ui
 
 import (
-	"encoding/json"
+	"cmp"
+	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
@@ -41,7 +43,7 @@ func intention(r *pageRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.intentionForm(intentionView{Intention: i, Version: intentionVersion(i)}), nil
+	return r.intentionForm(intentionView{Intention: i, Version: intentionFields(i).version()}), nil
 }
 
 // intention reads the intention that the URL names.
@@ -76,52 +78,49 @@ func (r *pageRequest) intentionForm(v intentionView) intentionView {
 	return v
 }
 
-// intentionVersion identifies what a user can change. The index is that of all intentions for the destination.
-func intentionVersion(i *wire.Intention) string {
-	text := intentionText(i) + ": " + i.Description
-	if len(i.Permissions) > 0 {
-		permissions, _ := json.Marshal(i.Permissions) // they have only strings and booleans
-		text += " " + string(permissions)
+func intentionFields(i *wire.Intention) formFields {
+	action := string(i.Action)
+	permissions := textField(mergedPermissions, "Permissions", permissionsText(permissionForms(i.Permissions)...))
+	permissions.shown = ""
+	for n, p := range i.Permissions {
+		action, permissions.shown = perRequest, permissions.shown+fmt.Sprintf("%d. %s\n", n+1, permissionWords(p))
 	}
-	return text
+	permissions.typed = func(form url.Values) string {
+		if form.Get("action") != perRequest {
+			return permissionsText()
+		}
+		return permissionsText(typedPermissions(form)...)
+	}
+	return formFields{lineField("action", "Action", action), permissions, lineField("description", "Description", i.Description)}
+}
+
+func intentionEdit(source, destination string) objectEdit[wire.Intention] {
+	return objectEdit[wire.Intention]{what: "intention", path: "/v1/connect/intentions/exact", params: []string{"source", source, "destination", destination}, fields: intentionFields}
 }
 
 // createIntention creates the intention of the form, unless there is one for these services.
 func createIntention(r *pageRequest) (string, error) {
-	form := r.http.PostForm
-	if form.Has("edit") { // the view applies the button
-		return "", nil
-	}
-	source, destination := strings.TrimSpace(form.Get("source")), strings.TrimSpace(form.Get("destination"))
-	i := new(wire.Intention)
-	switch err := r.current(i, "/v1/connect/intentions/exact", "", "source", source, "destination", destination); {
-	case err == nil:
+	source, destination := strings.TrimSpace(r.http.PostForm.Get("source")), strings.TrimSpace(r.http.PostForm.Get("destination"))
+	_, badSource := wire.ParseIntentionSource(source)
+	_, badDestination := wire.ParseServiceName(destination)
+	if err := cmp.Or(badSource, badDestination); !r.http.PostForm.Has("edit") && (err != nil || source == "" || destination == "") {
 		return "", &Problem{
+			Status: http.StatusBadRequest, Title: "Invalid source or destination", Text: "Nothing was saved.",
+			Remedy: "Enter a service name or * for each. The source can also be a cluster peer's service: peer:PEER/SERVICE.",
+		}
+	}
+	return r.putIntention(source, destination, func(i *wire.Intention) error {
+		return &Problem{
 			Status: http.StatusConflict, Title: "An intention already exists for these services", Text: "Nothing was saved.",
 			Remedy: "This is the intention for " + source + " to " + destination + ":", Code: intentionWords(i),
 			Next: &menuEntry{Name: "Change it", Link: r.Link("intentions", source, destination)},
 		}
-	case !notFound(err):
-		return "", refused(err, "The intention was not saved")
-	}
-	return r.putIntention(source, destination, &wire.Intention{})
+	})
 }
 
 // changeIntention saves the action or the permissions, and the description of an intention.
 func changeIntention(r *pageRequest) (string, error) {
-	if r.http.PostForm.Has("edit") { // the view applies the button
-		return "", nil
-	}
-	source, destination := r.Part("source"), r.Part("destination")
-	was := new(wire.Intention)
-	err := r.current(was, "/v1/connect/intentions/exact", "", "source", source, "destination", destination)
-	if err == nil {
-		err = r.unchanged(intentionVersion(was), "intention", intentionWords(was))
-	}
-	if err != nil {
-		return "", err
-	}
-	return r.putIntention(source, destination, was)
+	return r.putIntention(r.Part("source"), r.Part("destination"), nil)
 }
 
 // intentionBody holds the fields that the form writes.
@@ -134,47 +133,56 @@ type intentionBody struct {
 	Permissions                 []*api.IntentionPermission `json:",omitempty"`
 }
 
-// putIntention saves an intention with the fields of the form. All others stay as they were.
-func (r *pageRequest) putIntention(source, destination string, was *wire.Intention) (_ string, err error) {
+// putIntention saves an intention with the fields of the form. All others stay as they were. For taken, see objectEdit.
+func (r *pageRequest) putIntention(source, destination string, taken func(*wire.Intention) error) (_ string, err error) {
 	const failed = "The intention was not saved"
-	form := r.http.PostForm
-	body := intentionBody{SourceName: source, DestinationName: destination, SourceType: was.SourceType, Description: strings.TrimSpace(form.Get("description"))}
+	form, e := r.http.PostForm, intentionEdit(source, destination)
+	if form.Has("edit") { // the view applies the button
+		return "", nil
+	}
+	e.taken, e.write = taken, func(was *wire.Intention, edits url.Values, cas ...string) (err error) {
+		body := intentionBody{SourceName: source, DestinationName: destination, SourceType: was.SourceType, Description: was.Description}
+		applyEdit(edits, "description", &body.Description)
+		if form.Get("action") != perRequest {
+			body.Action = form.Get("action")
+		} else if body.Permissions, err = r.preparePermissions(source, destination, was); err != nil {
+			return err
+		}
+		if was.ID != "" && body.Permissions == nil && !wire.HasPeerPrefix(source) {
+			body.Meta = was.Meta
+			return r.write(http.MethodPut, nil, body, "/v1/connect/intentions/", was.ID, cas...)
+		}
+		return r.write(http.MethodPut, nil, body, e.path, "", append(cas, e.params...)...)
+	}
 	var first []*entryChange
-	if form.Get("action") != perRequest {
-		body.Action = form.Get("action")
-	} else if body.Permissions, first, err = r.preparePermissions(source, destination, was); err != nil {
-		return "", err
+	if form.Get("action") == perRequest {
+		first, err = r.protocolChanges(destination)
+	}
+	if len(first) > 0 && err == nil {
+		err = e.validate(r)
+	}
+	if err != nil {
+		return "", refused(err, failed)
 	}
 	if err := r.applyChanges(first, "The protocol was not changed, and the intention was not saved"); err != nil {
 		return "", err
 	}
-	if was.ID != "" && body.Permissions == nil && !wire.HasPeerPrefix(source) {
-		body.Meta = was.Meta
-		err = r.write(http.MethodPut, nil, body, "/v1/connect/intentions/", was.ID)
-	} else {
-		err = r.write(http.MethodPut, nil, body, "/v1/connect/intentions/exact", "", "source", source, "destination", destination)
-	}
-	if err != nil {
+	if err := e.save(r); err != nil {
 		return "", partlyApplied(refused(err, failed), first)
 	}
 	r.done("Saved the intention for " + source + " to " + destination)
 	return r.Link("intentions", source, destination), nil
 }
 
-// preparePermissions returns the form's L7 permissions, and the changes that must precede them.
-func (r *pageRequest) preparePermissions(source, destination string, was *wire.Intention) ([]*api.IntentionPermission, []*entryChange, error) {
+// preparePermissions returns the form's L7 permissions.
+func (r *pageRequest) preparePermissions(source, destination string, was *wire.Intention) ([]*api.IntentionPermission, error) {
 	if was.ID != "" && len(was.Meta) > 0 {
-		return nil, nil, &Problem{
+		return nil, &Problem{
 			Status: http.StatusConflict, Title: "This intention has legacy metadata", Text: "An L7 intention cannot keep it. Nothing was saved.",
 			Remedy: "Move LegacyMeta to the config entry's Meta first.", Next: &menuEntry{Name: "Edit the entry", Link: r.Link("config", wire.IntentionKind, destination, "edit")},
 		}
 	}
-	permissions, err := checkedPermissions(r.http.PostForm, source, destination, r.conditionCheck(was.Permissions))
-	if err != nil {
-		return nil, nil, err
-	}
-	first, err := r.protocolChanges(destination)
-	return permissions, first, err
+	return checkedPermissions(r.http.PostForm, source, destination, was.Permissions, r.conditionCheck(was.Permissions))
 }
 
 func removeIntention(r *pageRequest) (any, error) {
@@ -184,15 +192,10 @@ func removeIntention(r *pageRequest) (any, error) {
 	}
 	return removal{
 		What: "the intention", Name: i.Source().String() + " to " + i.DestinationName, Back: r.Link("intentions", i.Source().String(), i.DestinationName),
-		Effect: "It says: " + intentionText(i) + ". Without it, the next matching intention or the default policy applies.",
+		Effect: "It says: " + intentionText(i) + ". Without it, the next matching intention or the default policy applies.", Version: intentionFields(i).version(),
 	}, nil
 }
 
 func deleteIntention(r *pageRequest) (string, error) {
-	err := r.write(http.MethodDelete, nil, nil, "/v1/connect/intentions/exact", "", "source", r.Part("source"), "destination", r.Part("destination"))
-	if err != nil {
-		return "", refused(err, "The intention was not deleted")
-	}
-	r.done("Deleted the intention")
-	return r.Link("intentions"), nil
+	return intentionEdit(r.Part("source"), r.Part("destination")).remove(r, r.Link("intentions"))
 }

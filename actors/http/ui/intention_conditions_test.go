@@ -44,6 +44,10 @@ func TestConditionsThatCannotMatch(t *testing.T) {
 		{fields: path("regex", `^(?i)/a/?(b|\?)$ `), saved: `)$"`},
 		{fields: path("regex", `.*admin`), saved: `".*admin"`},
 		{fields: path("prefix", "/export?all=1"), rejected: "contains a query|Remove the query"},
+		{fields: path("prefix", "/admin/*"), rejected: `not a wildcard|Use the prefix "/admin/"`},
+		{fields: path("exact", "/*/secret"), rejected: "not a wildcard"},
+		{fields: path("prefix", "/logs-*/_search"), saved: `"/logs-*/_search"`},
+		{fields: path("regex", "/admin/.*"), saved: `"/admin/.*"`},
 		{fields: path("exact", "/a#b"), rejected: "contains a fragment"},
 		{fields: path("prefix", "/a/../b"), rejected: `as "/b"`},
 		{fields: path("exact", "/a%00"), rejected: "Proxies reject requests"},
@@ -98,7 +102,7 @@ func TestIntentionConflictInWords(t *testing.T) {
 		},
 	})
 	shows(t, createDeny(f, "p1.path", "/"), "a duplicate", "already exists|"+words)
-	shows(t, post(handler(f), "/ui/dc1/intentions/db/web", filledIn("", "index", "old", "action", "deny")).Body.String(), "a conflict", "Edit conflict|"+words)
+	shows(t, post(handler(f), "/ui/dc1/intentions/db/web", filledIn("", "index", "old", "action", "deny")).Body.String(), "a conflict", "Edit conflict|"+strings.TrimPrefix(words, "<pre>L7")[:50])
 }
 
 func TestDeniedChangeAdvisesWrite(t *testing.T) {

@@ -92,8 +92,28 @@ func permissionForms(stored []*api.IntentionPermission) (all []permissionForm) {
 	return all
 }
 
+// mergedPermissions is the field in which a conflict leaves another client's permissions, as permissionsText.
+const mergedPermissions = "permissions"
+
+// permissionsText encodes permissions as a browser would submit them.
+func permissionsText(all ...permissionForm) string {
+	var submitted []permissionForm
+	for _, p := range all {
+		p.Path, p.Methods, p.Headers = asOneLine.Replace(p.Path), slices.Sorted(slices.Values(p.Methods)), slices.Clone(p.Headers)
+		for i, h := range p.Headers {
+			p.Headers[i].Name, p.Headers[i].Value = asOneLine.Replace(h.Name), asOneLine.Replace(h.Value)
+		}
+		submitted = append(submitted, p)
+	}
+	text, _ := json.Marshal(submitted) // they have only strings and booleans
+	return string(text)
+}
+
 // typedPermissions returns the permissions in a submitted form.
 func typedPermissions(form url.Values) (all []permissionForm) {
+	if json.Unmarshal([]byte(form.Get(mergedPermissions)), &all) == nil {
+		return all
+	}
 	for i := 1; form.Has(fmt.Sprintf("p%d.action", i)); i++ {
 		at := fmt.Sprintf("p%d.", i)
 		p := permissionForm{Action: form.Get(at + "action"), PathTest: form.Get(at + "test"), Path: form.Get(at + "path"), Methods: form[at+"method"], JWT: form.Get(at + "jwt")}
@@ -182,11 +202,15 @@ var permissionPath = regexp.MustCompile(`^Sources\[0]\.Permissions\[(\d+)]\.(?:H
 
 // checkedPermissions returns the permissions in a submitted form. It validates them as the servers do, so that the destination's
 // protocol is not changed for an intention that they would reject.
-func checkedPermissions(form url.Values, source, destination string, check conditionCheck) (all []*api.IntentionPermission, err error) {
+func checkedPermissions(form url.Values, source, destination string, stored []*api.IntentionPermission, check conditionCheck) (all []*api.IntentionPermission, err error) {
 	invalid := func(title, text string) error {
 		return &Problem{Status: http.StatusBadRequest, Title: title, Text: text + ". Nothing was saved."}
 	}
 	for i, typed := range typedPermissions(form) {
+		if at := slices.IndexFunc(check.stored, func(s permissionForm) bool { return permissionsText(s) == permissionsText(typed) }); at >= 0 {
+			all = append(all, stored[at])
+			continue
+		}
 		if mistake := check.review(&typed); mistake != "" {
 			return nil, invalid(fmt.Sprintf("Permission %d has a condition that cannot match", i+1), mistake)
 		}

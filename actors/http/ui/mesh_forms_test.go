@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"html"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net/http"
 	"net/url"
@@ -44,6 +45,8 @@ func newFormAPI(versions ...string) *formAPI {
 
 func (f *formAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
+	case r.URL.Query().Get("cas") == version(math.MaxUint64): // a valid write's dry run
+		http.Error(w, wire.ErrCASConflict.Error(), http.StatusConflict)
 	case r.Method == http.MethodPut:
 		body, _ := io.ReadAll(r.Body)
 		write := r.URL.RequestURI() + " " + strings.Join(strings.Fields(string(body)), " ")
@@ -160,7 +163,7 @@ func TestPermissionsRejected(t *testing.T) {
 	shows(t, post(h, page, form()).Body.String(), "half done", "The intention was not saved|Already saved|changes the protocol from tcp to http")
 
 	f.answers["/v1/connect/intentions/exact"] = &wire.Intention{ID: "old", Action: "allow", Meta: map[string]string{"a": "b"}}
-	shows(t, post(h, "/ui/dc1/intentions/db/web", form("index", "allow: ")).Body.String(), "an ID", "This intention has legacy metadata")
+	shows(t, post(h, "/ui/dc1/intentions/db/web", form("index", withVersion(h, "/ui/dc1/intentions/db/web", nil).Get("index"))).Body.String(), "an ID", "This intention has legacy metadata")
 }
 
 const canaryURL = "/ui/dc1/services/web/canary"

@@ -115,8 +115,8 @@ func TestMeshChanges(t *testing.T) {
 		sent string // in this order
 		next string
 	}{
-		{"intentions/web/db", url.Values{"index": {"allow: web"}, "action": {"deny"}, "description": {"d"}}, `exact?|destination=db&source=web|"Action":"deny"|"Description":"d"`, "intentions/web/db"},
-		{"intentions/web/db/delete", nil, `DELETE /v1/connect/intentions/exact?|destination=db&source=web`, "intentions"},
+		{"intentions/web/db", withVersion(h, "/ui/dc1/intentions/web/db", url.Values{"action": {"deny"}, "description": {"d"}}), `exact?|destination=db&source=web|"Action":"deny"|"Description":"d"`, "intentions/web/db"},
+		{"intentions/web/db/delete", withVersion(h, "/ui/dc1/intentions/web/db/delete", nil), `DELETE /v1/connect/intentions/exact?|destination=db&source=web`, "intentions"},
 		{"config/service-defaults/web/edit", url.Values{"index": {"7"}, "text": {entry}}, `PUT /v1/config?cas=7|` + entry, "config/service-defaults/web"},
 		{"services/web/routing", url.Values{"index": {"7"}, "weight-0": {"33.33"}, "weight-1": {" 66.67"}, "confirm": {"33.33 % db, 66.67 % v1"}}, `PUT /v1/config?cas=7|"Weight":33.33,"Service":"db"|"Weight":66.67|"Meta":{"kept":"yes"}`, "services/web/routing"},
 		{"peers/west", url.Values{"index": {"7"}, "export": {"db"}}, `PUT /v1/config?cas=7|"Kind":"exported-services"|"Name":"db","Consumers":[{"Peer":"east"},{"Peer":"west"}]`, "peers/west"},
@@ -140,7 +140,7 @@ func TestMeshChanges(t *testing.T) {
 
 	// An intention with an ID keeps it, with its metadata.
 	api.answers["/v1/connect/intentions/exact"] = map[string]any{"ID": "old", "SourceName": "*", "DestinationName": "db", "Meta": map[string]string{"a": "b"}, "Action": "allow"}
-	post(h, "/ui/dc1/intentions/%2A/db", url.Values{"index": {"allow: "}, "action": {"deny"}, "description": {"d"}})
+	post(h, "/ui/dc1/intentions/%2A/db", withVersion(h, "/ui/dc1/intentions/%2A/db", url.Values{"action": {"deny"}, "description": {"d"}}))
 	shows(t, *sent, "an intention with an ID", `PUT /v1/connect/intentions/old?|"Action":"deny"|"Meta":{"a":"b"}`)
 }
 
@@ -163,7 +163,7 @@ func TestRefusedMesh(t *testing.T) {
 		"weight":      {"services/web/routing", "", url.Values{"index": {"7"}, "weight-0": {"NaN"}, "weight-1": {"10"}}, `The weight of db is not a number`},
 		"old weights": {"services/web/routing", "", url.Values{"index": {"5"}, "weight-0": {"50"}, "weight-1": {"50"}}, `Edit conflict|90 % db, 10 % v1`},
 		"existing":    {"intentions/create", "", url.Values{"source": {"web"}, "destination": {"db"}, "action": {"deny"}}, `An intention already exists for these services|/ui/dc1/intentions/web/db">Change it|value="web"|value="deny" checked`},
-		"changed":     {"intentions/web/db", "", url.Values{"index": {"deny: web"}, "action": {"deny"}}, `Edit conflict|allow: web|value="allow: web"`},
+		"changed":     {"intentions/web/db", "", url.Values{"index": {"deny: web"}, "action": {"deny"}}, `Edit conflict|Action (changed by|allow|Description (changed by|web`},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

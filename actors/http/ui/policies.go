@@ -1,7 +1,7 @@
 package ui
 
 import (
-	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -49,6 +49,12 @@ func policyPage(r *pageRequest) (any, error) {
 	return view, err
 }
 
+// policyForm is what the form for a policy shows.
+type policyForm struct {
+	*wire.ACLPolicy
+	Version string
+}
+
 // editPolicy shows the form for a new policy, or for an existing one.
 func editPolicy(r *pageRequest) (any, error) {
 	p := new(wire.ACLPolicy)
@@ -57,32 +63,49 @@ func editPolicy(r *pageRequest) (any, error) {
 			return nil, err
 		}
 	}
-	return p, nil
+	return policyForm{p, policyFields(p).version()}, nil
+}
+
+func policyFields(p *wire.ACLPolicy) formFields {
+	return formFields{
+		lineField("name", "Name", p.Name), lineField("description", "Description", p.Description),
+		lineField("datacenters", "Datacenters", strings.Join(p.Datacenters, ", ")), textField("rules", "Rules", p.Rules),
+	}
+}
+
+func policyEdit(r *pageRequest) objectEdit[wire.ACLPolicy] {
+	return objectEdit[wire.ACLPolicy]{what: "policy", path: "/v1/acl/policy/", name: r.Part("id"), fields: policyFields}
 }
 
 // savePolicy checks and saves the policy of the form.
 func savePolicy(r *pageRequest) (string, error) {
-	form := r.http.PostForm
-	p := &wire.ACLPolicy{
-		ID: r.Part("id"), Name: strings.TrimSpace(form.Get("name")), Description: strings.TrimSpace(form.Get("description")),
-		Rules: lines(form.Get("rules")), Datacenters: commas(form.Get("datacenters")),
-	}
-	path, name := "/v1/acl/policy", ""
-	if p.ID != "" {
-		path, name = "/v1/acl/policy/", p.ID
-		was := new(wire.ACLPolicy)
-		if err := r.current(was, path, name); err != nil {
-			return "", err
+	e, saved := policyEdit(r), new(wire.ACLPolicy)
+	e.write = func(p *wire.ACLPolicy, edits url.Values, cas ...string) error {
+		if err := r.rename(wire.ACLBindPolicy, &p.Name, edits); err != nil {
+			return err
 		}
-		if err := r.unchanged(version(was.ModifyIndex), "policy", was.Rules); err != nil {
-			return "", err
+		applyEdit(edits, "description", &p.Description)
+		if edits.Has("rules") {
+			p.Rules = withLineEndings(edits.Get("rules"), p.Rules)
 		}
+		if edits.Has("datacenters") {
+			p.Datacenters = commas(edits.Get("datacenters"))
+		}
+		return e.put(r, saved, p, cas)
 	}
-	if err := r.write(http.MethodPut, p, p, path, name); err != nil {
-		return "", refused(err, "The policy was not saved").showPlace(p.Rules)
+	if err := e.save(r); err != nil {
+		return "", refused(err, "The policy was not saved").showPlace(lines(r.http.PostForm.Get("rules")))
 	}
-	r.done("Saved the policy " + p.Name)
-	return r.Link("acls", "policies", p.ID), nil
+	r.done("Saved the policy " + saved.Name)
+	return r.Link("acls", "policies", saved.ID), nil
+}
+
+// withLineEndings returns a typed text with CRLF if the stored text uses that, and otherwise with LF.
+func withLineEndings(typed, stored string) string {
+	if strings.Count(stored, "\r\n") > strings.Count(stored, "\n")/2 {
+		return strings.ReplaceAll(lines(typed), "\n", "\r\n")
+	}
+	return lines(typed)
 }
 
 // removePolicy asks before a policy is deleted.
@@ -93,15 +116,11 @@ func removePolicy(r *pageRequest) (any, error) {
 	}
 	p := shown.(policyView)
 	return removal{
-		What: "the policy", Name: p.Name, Users: p.Users, Back: r.Link("acls", "policies", p.ID),
+		What: "the policy", Name: p.Name, Users: p.Users, Back: r.Link("acls", "policies", p.ID), Version: policyFields(p.ACLPolicy).version(),
 		Effect: "Its rules are permanently deleted. Tokens and roles that use it lose these permissions immediately.",
 	}, nil
 }
 
 func deletePolicy(r *pageRequest) (string, error) {
-	if err := r.write(http.MethodDelete, nil, nil, "/v1/acl/policy/", r.Part("id")); err != nil {
-		return "", refused(err, "The policy was not deleted")
-	}
-	r.done("Deleted the policy")
-	return r.Link("acls", "policies"), nil
+	return policyEdit(r).remove(r, r.Link("acls", "policies"))
 }

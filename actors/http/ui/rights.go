@@ -3,6 +3,7 @@ package ui
 import (
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -92,30 +93,59 @@ func identityTexts(ids *wire.ACLIdentities) (services, nodes, templates []string
 	return services, nodes, templates
 }
 
-// typedRights returns the choices of a form.
-func (r *pageRequest) typedRights() (policies, roles []wire.ACLLink, ids wire.ACLIdentities, err error) {
-	form := r.http.PostForm
-	for _, id := range form["policy"] {
-		policies = append(policies, wire.ACLLink{ID: id})
+// rightsFields returns the fields that tokens and roles have in common.
+func rightsFields(policies []wire.ACLLink, ids *wire.ACLIdentities) formFields {
+	services, nodes, templates := identityTexts(ids)
+	return formFields{
+		linkField("policy", "Policies", policies), textField("services", "Service identities", strings.Join(services, "\n")),
+		textField("nodes", "Node identities", strings.Join(nodes, "\n")), textField("templates", "Templated policies", strings.Join(templates, "\n")),
 	}
-	for _, id := range form["role"] {
-		roles = append(roles, wire.ACLLink{ID: id})
+}
+
+func linkField(name, label string, links []wire.ACLLink) formField {
+	f := formField{name: name, label: label, many: true}
+	for _, l := range links {
+		f.values, f.shown = append(f.values, l.ID), f.shown+l.Name+"\n"
 	}
-	for name, datacenters := range entries(form.Get("services")) {
+	return f
+}
+
+func editLinks(edits url.Values, name string, links *[]wire.ACLLink) {
+	if edits.Has(name) {
+		*links = nil
+	}
+	for _, id := range edits[name] {
+		*links = append(*links, wire.ACLLink{ID: id})
+	}
+}
+
+// editRights applies the edits of rightsFields.
+func (r *pageRequest) editRights(edits url.Values, policies *[]wire.ACLLink, ids *wire.ACLIdentities) error {
+	editLinks(edits, "policy", policies)
+	if edits.Has("services") {
+		ids.ServiceIdentities = nil
+	}
+	if edits.Has("nodes") {
+		ids.NodeIdentities = nil
+	}
+	if edits.Has("templates") {
+		ids.TemplatedPolicies = nil
+	}
+	for name, datacenters := range entries(edits.Get("services")) {
 		ids.ServiceIdentities = append(ids.ServiceIdentities, &wire.ACLServiceIdentity{ServiceName: name, Datacenters: datacenters})
 	}
-	for name, datacenters := range entries(form.Get("nodes")) {
+	for name, datacenters := range entries(edits.Get("nodes")) {
 		if len(datacenters) == 0 {
 			datacenters = []string{r.Datacenter()}
 		}
 		if len(datacenters) > 1 {
-			return nil, nil, ids, &Problem{
+			return &Problem{
 				Status: http.StatusBadRequest, Title: "A node identity takes one datacenter", Text: fmt.Sprintf("%q has several. Nothing was saved.", name), Remedy: "Write one line for each datacenter.",
 			}
 		}
 		ids.NodeIdentities = append(ids.NodeIdentities, &wire.ACLNodeIdentity{NodeName: name, Datacenter: datacenters[0]})
 	}
-	for text, datacenters := range entries(form.Get("templates")) {
+	for text, datacenters := range entries(edits.Get("templates")) {
 		template, name, _ := strings.Cut(text, " ")
 		t := &wire.ACLTemplatedPolicy{TemplateName: template, Datacenters: datacenters}
 		if name = strings.TrimSpace(name); name != "" {
@@ -123,7 +153,7 @@ func (r *pageRequest) typedRights() (policies, roles []wire.ACLLink, ids wire.AC
 		}
 		ids.TemplatedPolicies = append(ids.TemplatedPolicies, t)
 	}
-	return policies, roles, ids, nil
+	return nil
 }
 
 // entries returns the lines of a text, each cut at its colon into a name and datacenters.

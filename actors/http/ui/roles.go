@@ -1,9 +1,9 @@
 package ui
 
 import (
-	"net/http"
+	"cmp"
+	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -68,6 +68,9 @@ type roleForm struct {
 	Rights *rightsForm
 }
 
+// Version returns the form's hidden field.
+func (f roleForm) Version() string { return roleFields(f.ACLRole).version() }
+
 func editRole(r *pageRequest) (any, error) {
 	form := roleForm{ACLRole: new(wire.ACLRole)}
 	if id := r.Part("id"); id != "" {
@@ -80,29 +83,27 @@ func editRole(r *pageRequest) (any, error) {
 	return form, err
 }
 
+func roleFields(role *wire.ACLRole) formFields {
+	return append(formFields{lineField("name", "Name", role.Name), lineField("description", "Description", role.Description)},
+		rightsFields(role.Policies, &role.ACLIdentities)...)
+}
+
+func roleEdit(r *pageRequest) objectEdit[wire.ACLRole] {
+	return objectEdit[wire.ACLRole]{what: "role", path: "/v1/acl/role/", name: r.Part("id"), fields: roleFields}
+}
+
 func saveRole(r *pageRequest) (string, error) {
-	form := r.http.PostForm
-	policies, _, ids, err := r.typedRights()
-	if err != nil {
-		return "", err
-	}
-	role := &wire.ACLRole{
-		ID: r.Part("id"), Name: strings.TrimSpace(form.Get("name")), Description: strings.TrimSpace(form.Get("description")),
-		Policies: policies, ACLIdentities: ids,
-	}
-	path, name := "/v1/acl/role", ""
-	if role.ID != "" {
-		path, name = "/v1/acl/role/", role.ID
-		was := new(wire.ACLRole)
-		if err := r.current(was, path, name); err != nil {
-			return "", err
+	e, saved := roleEdit(r), new(wire.ACLRole)
+	var granted []wire.ACLLink
+	e.write = func(role *wire.ACLRole, edits url.Values, cas ...string) error {
+		if err := cmp.Or(r.editRights(edits, &role.Policies, &role.ACLIdentities), r.rename(wire.ACLBindRole, &role.Name, edits)); err != nil {
+			return err
 		}
-		if err := r.unchanged(version(was.ModifyIndex), "role", strings.Join(sources(was.Policies, nil, &was.ACLIdentities), "\n")); err != nil {
-			return "", err
-		}
+		applyEdit(edits, "description", &role.Description)
+		role.Policies = append(role.Policies, granted...)
+		return e.put(r, saved, role, cas)
 	}
-	saved := new(wire.ACLRole)
-	if err := r.withGrants(role.Name, &role.Policies, func() error { return r.write(http.MethodPut, saved, role, path, name) }); err != nil {
+	if err := r.withGrants(r.http.PostForm.Get("name"), &granted, e); err != nil {
 		return "", refused(err, "The role was not saved")
 	}
 	r.done("Saved the role " + saved.Name)
@@ -116,15 +117,11 @@ func removeRole(r *pageRequest) (any, error) {
 	}
 	role := shown.(roleView)
 	return removal{
-		What: "the role", Name: role.Name, Users: role.Users, Back: r.Link("acls", "roles", role.ID),
+		What: "the role", Name: role.Name, Users: role.Users, Back: r.Link("acls", "roles", role.ID), Version: roleFields(role.ACLRole).version(),
 		Effect: "Its policies are kept. Tokens with this role lose its permissions immediately.",
 	}, nil
 }
 
 func deleteRole(r *pageRequest) (string, error) {
-	if err := r.write(http.MethodDelete, nil, nil, "/v1/acl/role/", r.Part("id")); err != nil {
-		return "", refused(err, "The role was not deleted")
-	}
-	r.done("Deleted the role")
-	return r.Link("acls", "roles"), nil
+	return roleEdit(r).remove(r, r.Link("acls", "roles"))
 }

@@ -3,6 +3,7 @@ package ui
 import (
 	"encoding/json"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -61,6 +62,9 @@ type tokenForm struct {
 // New reports that the form creates a token.
 func (f tokenForm) New() bool { return f.AccessorID == "" }
 
+// Version returns the form's hidden field.
+func (f tokenForm) Version() string { return tokenRow{f.ACLToken}.Version() }
+
 func editToken(r *pageRequest) (any, error) {
 	form := tokenForm{ACLToken: new(wire.ACLToken)}
 	if id := r.Part("id"); id != "" {
@@ -73,37 +77,42 @@ func editToken(r *pageRequest) (any, error) {
 	return form, err
 }
 
+func tokenFields(t *wire.ACLToken) formFields {
+	return append(formFields{lineField("description", "Description", t.Description), linkField("role", "Roles", t.Roles)},
+		rightsFields(t.Policies, &t.ACLIdentities)...)
+}
+
+// Version returns the hidden field of the forms that change, clone or delete the token.
+func (t tokenRow) Version() string { return tokenFields(t.ACLToken).version() }
+
+func tokenEdit(r *pageRequest) objectEdit[wire.ACLToken] {
+	return objectEdit[wire.ACLToken]{what: "token", path: "/v1/acl/token/", name: r.Part("id"), fields: tokenFields}
+}
+
 // saveToken creates or changes a token. What a token keeps for good is not in the form of an existing one.
 func saveToken(r *pageRequest) (string, error) {
-	form := r.http.PostForm
-	policies, roles, ids, err := r.typedRights()
+	form, e, saved := r.http.PostForm, tokenEdit(r), new(wire.ACLToken)
+	ttl, err := typedDuration(form.Get("ttl"))
 	if err != nil {
 		return "", err
 	}
-	t := struct {
-		*wire.ACLToken
-		ExpirationTTL string `json:",omitempty"`
-	}{&wire.ACLToken{
-		AccessorID: r.Part("id"), Description: strings.TrimSpace(form.Get("description")),
-		Policies: policies, Roles: roles, ACLIdentities: ids, Local: form.Get("local") != "",
-	}, strings.ReplaceAll(form.Get("ttl"), " ", "")}
-	path, name := "/v1/acl/token", ""
-	if t.AccessorID != "" {
-		path, name = "/v1/acl/token/", t.AccessorID
-		was := new(wire.ACLToken)
-		if err := r.current(was, path, name); err != nil {
-			return "", err
+	var granted []wire.ACLLink
+	e.write = func(t *wire.ACLToken, edits url.Values, cas ...string) error {
+		if err := r.editRights(edits, &t.Policies, &t.ACLIdentities); err != nil {
+			return err
 		}
-		if err := r.unchanged(version(was.ModifyIndex), "token", strings.Join(tokenRow{was}.Sources(), "\n")); err != nil {
-			return "", err
+		applyEdit(edits, "description", &t.Description)
+		editLinks(edits, "role", &t.Roles)
+		t.SecretID, t.Policies = "", append(t.Policies, granted...)
+		if e.name == "" {
+			t.Local, t.ExpirationTTL = form.Get("local") != "", ttl
 		}
-		t.Local, t.Name = was.Local, was.Name
+		return e.put(r, saved, t, cas)
 	}
-	saved := new(wire.ACLToken)
-	if err := r.withGrants(t.Description, &t.Policies, func() error { return r.write(http.MethodPut, saved, t, path, name) }); err != nil {
+	if err := r.withGrants(form.Get("description"), &granted, e); err != nil {
 		return "", refused(err, "The token was not saved")
 	}
-	if name != "" {
+	if e.name != "" {
 		r.done("Saved the token " + tokenName(saved))
 		return r.Link("acls", "tokens", saved.AccessorID), nil
 	}
@@ -116,11 +125,14 @@ func (r *pageRequest) created(t *wire.ACLToken) string {
 	return r.Link("acls", "tokens", t.AccessorID) + "?secret=show"
 }
 
-// cloneToken creates a token with the same rights and another secret.
+// cloneToken creates a token with the rights that the user saw, and another secret.
 func cloneToken(r *pageRequest) (string, error) {
-	clone := new(wire.ACLToken)
-	body := map[string]string{"Description": strings.TrimSpace(r.http.PostForm.Get("description"))}
-	if err := r.write(http.MethodPut, clone, body, "/v1/acl/token/", r.Part("id")+"/clone"); err != nil {
+	e, clone := tokenEdit(r), new(wire.ACLToken)
+	e.confirms, e.write = true, func(_ *wire.ACLToken, edits url.Values, _ ...string) error {
+		body := map[string]string{"Description": strings.TrimSpace(edits.Get("description"))} // empty: the original's
+		return r.write(http.MethodPut, clone, body, e.path, e.name+"/clone")
+	}
+	if err := e.save(r); err != nil {
 		return "", refused(err, "The token was not cloned")
 	}
 	return r.created(clone), nil
@@ -132,15 +144,11 @@ func removeToken(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	return removal{
-		What: "the token", Name: tokenName(t), Back: r.Link("acls", "tokens", t.AccessorID),
+		What: "the token", Name: tokenName(t), Back: r.Link("acls", "tokens", t.AccessorID), Version: tokenRow{t}.Version(),
 		Effect: "Clients that use it lose access immediately. A deleted token cannot be restored.",
 	}, nil
 }
 
 func deleteToken(r *pageRequest) (string, error) {
-	if err := r.write(http.MethodDelete, nil, nil, "/v1/acl/token/", r.Part("id")); err != nil {
-		return "", refused(err, "The token was not deleted")
-	}
-	r.done("Deleted the token")
-	return r.Link("acls", "tokens"), nil
+	return tokenEdit(r).remove(r, r.Link("acls", "tokens"))
 }

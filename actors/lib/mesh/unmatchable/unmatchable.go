@@ -79,6 +79,8 @@ func (c Check) Path(p *api.IntentionHTTPPermission) string {
 		return fmt.Sprintf("The path %q contains a query, but proxies match the path without it. Remove the query, or write %%3F for a question mark in the path", path)
 	case strings.Contains(path, "#"):
 		return fmt.Sprintf("The path %q contains a fragment, which clients do not send. Remove the fragment, or write %%23 for a # in the path", path)
+	case strings.HasSuffix(path, "*") || strings.Contains(path, "/*"):
+		return fmt.Sprintf("The * in the path %q is not a wildcard, and matches only itself. Use the prefix %q, or a regex", path, path[:strings.Index(path, "*")])
 	}
 	rule, more := &api.IntentionHTTPPermission{PathExact: path}, ""
 	if p.PathExact == "" {
