@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/go-uuid"
 
 	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
 	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/messages/lib/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -233,7 +233,7 @@ func (r *request) applyIntention(op wire.IntentionOp, i *wire.Intention) (id str
 	}
 	switch args := (&wire.IntentionRequest{Datacenter: r.datacenter(), Op: op, Intention: i}); {
 	case r.has("cas"):
-		err = r.invokeCAS(dispatch.IntentionApplyCAS, args, &i.ModifyIndex, &id)
+		err = r.invokeCAS(operations.IntentionApplyCAS, args, &i.ModifyIndex, &id)
 		return id, err
 	case i.ID == "" && op != wire.IntentionCreate:
 		return "", r.access().ApplyIntentionByName(r.Context(), args)

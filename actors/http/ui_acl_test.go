@@ -248,7 +248,7 @@ func TestInvalidFormsWriteNothing(t *testing.T) {
 		{"acls/tokens/create", "cannot be less than 1m", []string{"object", "a/", "ttl", "5s"}},
 		{"acls/tokens/create", "The token was not saved|Not A Name", []string{"object", "a/", "services", "Not A Name"}},
 		{"acls/tokens/create", `New permission 1 has no name|service_prefix "" { policy = "write" }`, []string{"resource", "service_prefix"}},
-		{"acls/tokens/create", "The token was not saved|1: nonsense {", []string{"rules", "nonsense {"}},
+		{"acls/tokens/create", "The token was not saved|a closing } is missing", []string{"rules", "nonsense {"}},
 		{"acls/roles/create", "already exists", []string{"object", "a/", "name", "taken"}},
 		{"acls/policies/create", "The policy was not saved", []string{"name", "a b"}},
 		{"intentions/create", `"db" already has intentions`, l7},

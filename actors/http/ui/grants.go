@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -77,6 +78,9 @@ func (r *pageRequest) typedRules() (rules string, err error) {
 	return rules, nil
 }
 
+// replicationPolls limits the wait for a new policy's replication to 5 s.
+const replicationPolls = 20
+
 // validatedWrite is an objectEdit without its type.
 type validatedWrite interface {
 	validate(*pageRequest) error
@@ -109,6 +113,12 @@ func (r *pageRequest) withGrants(owner string, links *[]wire.ACLLink, write vali
 	create.write = func(_ *wire.ACLPolicy, _ url.Values, cas ...string) error { return create.put(r, p, p, cas) }
 	if err := create.save(r); err != nil {
 		return explain(err).showPlace(p.Rules)
+	}
+	for range replicationPolls { // a secondary datacenter rejects a local token until it has replicated the policy
+		if r.Datacenter() == r.primaryDatacenter() || !notFound(r.current(new([]byte), create.path, p.ID)) {
+			break
+		}
+		wallclock.Pause(r.http.Context(), leaderPoll)
 	}
 	*links = append(*links, wire.ACLLink{ID: p.ID})
 	err = write.save(r)

@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -41,4 +43,22 @@ func TestTokenInOneForm(t *testing.T) {
 	api.answers["/v1/acl/token"] = "400 no such time"
 	shows(t, post(h, form, typed).Body.String(), "a token that is refused", `The token was not saved|value="/config/prod/search"|<details open>|value="read" selected`)
 	shows(t, sent, "its policy", `DELETE /v1/acl/policy/new`)
+}
+
+func TestLocalTokenAwaitsItsPolicy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		api, replicated := withAccess(cluster("web"), "web"), time.Now().Add(time.Second)
+		api.answers["/v1/acl/token"] = &wire.ACLToken{AccessorID: "t"}
+		h := New(Config{Datacenter: "dc1", ACLs: true, PrimaryDatacenter: func() string { return "main" }, API: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			needsPolicy := r.URL.Path == "/v1/acl/policy/p" || r.URL.Path == "/v1/acl/token" && r.URL.Query().Get("cas") == "0"
+			if needsPolicy && time.Now().Before(replicated) {
+				http.NotFound(w, r)
+				return
+			}
+			api.ServeHTTP(w, r)
+		})})
+		if got := post(h, "/ui/dc1/acls/tokens/create", url.Values{"local": {"1"}, "rules": {`acl = "read"`}}); got.Code != http.StatusSeeOther {
+			t.Errorf("status %d: %s", got.Code, got.Body)
+		}
+	})
 }

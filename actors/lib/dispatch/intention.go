@@ -22,13 +22,10 @@ import (
 // IntentionApply changes an intention. The leader executes it. The rights are those to the config entry.
 var IntentionApply = &Operation[wire.IntentionRequest, string]{Method: "Intention.Apply", Traits: endpoint.PrimaryUnlessInternal, Run: intentionApply}
 
-// IntentionApplyCAS is IntentionApply if the stored intention has the request's ModifyIndex, which is the index of its config entry.
-// With 0, the intention must not exist.
-var IntentionApplyCAS = &Operation[wire.IntentionRequest, string]{
-	Method: "Intention.ApplyCAS", Traits: endpoint.PrimaryUnlessInternal,
-	Run: func(ctx context.Context, a Access, args *wire.IntentionRequest, reply *string) error {
-		return applyIntention(ctx, a, args, reply, true)
-	},
+// RunIntentionCAS is IntentionApply's function if the stored intention has the request's ModifyIndex, which is the index of its config
+// entry. With 0, the intention must not exist.
+func RunIntentionCAS(ctx context.Context, a Access, args *wire.IntentionRequest, reply *string) error {
+	return applyIntention(ctx, a, args, reply, true)
 }
 
 // ApplyIntention creates, updates or deletes an intention that has an ID, and returns the ID. The leader must make the change:

@@ -14,7 +14,7 @@ import (
 var Operations = []endpoint.Method{
 	AutopilotState, ServerHealth, RaftGetConfiguration, RaftRemovePeerByAddress, RaftRemovePeerByID, TransferLeader,
 	SessionRenew, CoordinateUpdate, serviceDigests, PreparedQueryExecute, PreparedQueryExecuteRemote, PreparedQueryExplain,
-	ConnectCAConfigurationSet, ConnectCARotate, ConnectCASign, ConnectCASignIntermediate, ConnectCAStatus, IntentionApply, IntentionApplyCAS, ACLBootstrap,
+	ConnectCAConfigurationSet, ConnectCARotate, ConnectCASign, ConnectCASignIntermediate, ConnectCAStatus, IntentionApply, ACLBootstrap,
 	StatusLeader, StatusPeers, ListDatacenters, DatacenterMaps, EventFire, KeyringOperation, AutoEncryptSign,
 }
 
