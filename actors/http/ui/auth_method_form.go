@@ -129,5 +129,7 @@ func removeAuthMethod(r *pageRequest) (any, error) {
 }
 
 func deleteAuthMethod(r *pageRequest) (string, error) {
-	return authMethodEdit(r).remove(r, r.Link("acls", "auth-methods"))
+	e := authMethodEdit(r)
+	e.what += " " + e.name
+	return e.remove(r, r.Link("acls", "auth-methods"))
 }
