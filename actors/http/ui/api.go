@@ -104,6 +104,8 @@ func address(path, name string, query url.Values) *url.URL {
 	return &url.URL{Path: path + name, RawPath: path + url.PathEscape(name), RawQuery: query.Encode()}
 }
 
+const timedOut = "timed out: "
+
 // call passes a request to the API, in the name of the user: with the token of the session and from the
 // address of the browser.
 func (r *pageRequest) call(ctx context.Context, method string, u *url.URL, body []byte) (*response, error) {
@@ -123,7 +125,7 @@ func (r *pageRequest) call(ctx context.Context, method string, u *url.URL, body 
 		return got, &apiError{method: method, path: u.Path, status: http.StatusTooManyRequests, text: counted.err.Error()}
 	}
 	if err := ctx.Err(); err != nil && got.body.Len() == 0 {
-		return got, &apiError{method: method, path: u.Path, status: http.StatusServiceUnavailable, text: "timed out: " + err.Error()}
+		return got, &apiError{method: method, path: u.Path, status: http.StatusServiceUnavailable, text: timedOut + err.Error()}
 	}
 	if got.status >= http.StatusBadRequest {
 		return got, &apiError{method: method, path: u.Path, status: got.status, text: got.body.String()}

@@ -1,11 +1,14 @@
 package ui
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -71,6 +74,12 @@ var (
 	errStaleIndex = wire.NewErrorAfter(`failed to [\w -]+ "", `, "index is stale")
 )
 
+// uncertain are the errors after which a write may have taken effect. The last ones are those of Consul's connections.
+var uncertain = []string{
+	messages.ErrOutcomeUnknown.Error(), messages.ErrLeadershipLost.Error(), messages.ErrCrashed.Error(), timedOut, context.DeadlineExceeded.Error(),
+	"EOF", "stream closed", "i/o deadline reached",
+}
+
 // known are the errors of the API with a remedy. The first match counts.
 var known = []struct {
 	err     error
@@ -120,6 +129,13 @@ func explain(err error) *Problem {
 	if !errors.As(err, &e) {
 		return &Problem{Status: http.StatusInternalServerError, Title: "The request failed", Text: err.Error()}
 	}
+	writes := e.method != http.MethodGet && e.status >= http.StatusInternalServerError
+	if writes && slices.ContainsFunc(uncertain, func(text string) bool { return errors.Is(e, wire.NewError(text)) }) {
+		return &Problem{
+			Status: http.StatusServiceUnavailable, Title: "The change may or may not have been applied", Text: e.text,
+			Remedy: "Check in another window, or repeat the change here.",
+		}
+	}
 	if errors.Is(e, errCutOff) || errors.Is(e, errNoServers) || errors.Is(e, errUnchecked) || errors.Is(e, errDiagnosed) {
 		return &Problem{
 			Status: e.status, Title: "This agent cannot reach the servers", Text: e.text, Remedy: "Show the cause and the remedy on its machine:", Code: "consul status",
@@ -142,8 +158,10 @@ func explain(err error) *Problem {
 	switch {
 	case e.status == http.StatusNotFound:
 		p.Title, p.Text = "Not found", "It does not exist, or you lack permission to read it."
-	case e.status == http.StatusTooManyRequests, e.status == http.StatusServiceUnavailable:
+	case e.status == http.StatusTooManyRequests, e.status == http.StatusServiceUnavailable, errors.Is(e, messages.ErrUnavailable):
 		p.Title, p.Remedy = "The agent is temporarily unavailable", "Try again in a moment."
+	case writes: // like Consul's, the API has status 500 for most invalid input
+		p.Status = http.StatusUnprocessableEntity
 	case e.status >= http.StatusInternalServerError:
 		p.Title = "Internal agent error"
 	}
