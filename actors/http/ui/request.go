@@ -49,7 +49,13 @@ func (u *ui) newRequest(w http.ResponseWriter, hr *http.Request, p *page) *pageR
 func (r *pageRequest) Datacenter() string { return cmp.Or(r.http.PathValue("dc"), r.ui.cfg.Datacenter) }
 
 // Part returns a part of the address, such as "name" for services/{name}.
-func (r *pageRequest) Part(name string) string { return r.http.PathValue(name) }
+func (r *pageRequest) Part(name string) string {
+	part := r.http.PathValue(name)
+	if isDots(part) {
+		return strings.TrimPrefix(part, "~")
+	}
+	return part
+}
 
 // Param returns a parameter of the address, such as what a user searches for.
 func (r *pageRequest) Param(name string) string {

@@ -26,6 +26,9 @@ type sealer struct {
 // sealedVersion prefixes each value, so that a later release can change the format.
 const sealedVersion = "1."
 
+// sealedNonceEnd is the length of a value's version and nonce, whose 12 bytes take 16 characters.
+const sealedNonceEnd = len(sealedVersion) + 16
+
 // sealer returns the sealer for the current secret.
 func (u *ui) sealer() *sealer {
 	var secret []byte

@@ -17,6 +17,8 @@ const (
 	plainCookie = "consul-token"
 	// loginTime is how long a login is valid.
 	loginTime = 7 * 24 * time.Hour
+	// maxLoggedOut limits how many ended logins an agent remembers, to reject copies of their cookies.
+	maxLoggedOut = 1 << 16
 )
 
 // findLogin reads the secret of the user's token from the cookies.
@@ -25,7 +27,7 @@ func (r *pageRequest) findLogin() {
 		return
 	}
 	secret, err := r.kept(loginCookie)
-	if err == nil {
+	if err == nil && !r.ui.loggedOut.Contains(r.loginID()) {
 		r.secret = secret
 		return
 	}
@@ -33,6 +35,12 @@ func (r *pageRequest) findLogin() {
 	if c, err := r.http.Cookie(plainCookie); err == nil && c.Value != "" {
 		r.adopt(c.Value)
 	}
+}
+
+// loginID identifies a login by its cookie's nonce. The cookie must be valid.
+func (r *pageRequest) loginID() string {
+	c, _ := r.http.Cookie(r.sealer.name(loginCookie, r.http.Host))
+	return strings.Clone(c.Value[:sealedNonceEnd])
 }
 
 // adopt keeps a user logged in who has logged in to an earlier version. A token that does not exist here is that of another
@@ -165,6 +173,9 @@ var wrongToken = &Problem{
 
 // logout forgets the token, and deletes it if single sign-on created it.
 func logout(r *pageRequest) (string, error) {
+	if _, err := r.kept(loginCookie); err == nil {
+		r.ui.loggedOut.Add(r.loginID(), struct{}{})
+	}
 	r.forget(loginCookie)
 	if err := r.deleteSSOToken(); err != nil {
 		return "", err

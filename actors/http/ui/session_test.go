@@ -102,6 +102,20 @@ func TestLoginElsewhere(t *testing.T) {
 	}
 }
 
+func TestCopyOfACookieEndsWithItsLogin(t *testing.T) {
+	const at = "http://localhost:8500"
+	api := cluster("web")
+	h := agentWith(api, "key")
+	first, second := cookies(logIn(t, h, at)), cookies(logIn(t, h, at))
+	send(h, httptest.NewRequest(http.MethodPost, at+"/ui/~/logout", nil), "Cookie", first)
+	if got := tokenAt(api, h, at, first); got != "" {
+		t.Errorf("after logging out, a copy of the cookie has the token %q", got)
+	}
+	if got := tokenAt(api, h, at, second); got != "s3cret" {
+		t.Errorf("another login with the same token has the token %q", got)
+	}
+}
+
 // TestEarlierLogin checks the cookie of earlier versions, which has the secret itself.
 func TestEarlierLogin(t *testing.T) {
 	api := cluster("web")

@@ -19,6 +19,8 @@ import (
 	"net/url"
 	"strings"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -60,7 +62,8 @@ type ui struct {
 	mux       *http.ServeMux
 	templates map[string]func() *template.Template
 	origins   *http.CrossOriginProtection
-	ownSecret []byte // see Config.Secret
+	ownSecret []byte                       // see Config.Secret
+	loggedOut *lru.Cache[string, struct{}] // see loginID
 }
 
 // ownPath is the part of the path below which files and the login are. No datacenter has this name.
@@ -74,6 +77,7 @@ func newUI(cfg Config, pages []page) *ui {
 	cfg.MaxForm = cmp.Or(cfg.MaxForm, 4<<20)
 	cfg.MaxValue = cmp.Or(cfg.MaxValue, 512<<10)
 	u := &ui{cfg: cfg, pages: pages, mux: http.NewServeMux(), origins: http.NewCrossOriginProtection(), ownSecret: []byte(rand.Text())}
+	u.loggedOut, _ = lru.New[string, struct{}](maxLoggedOut) // the size is positive
 	u.templates = parseTemplates(u.pages)
 	for i := range u.pages {
 		p := &u.pages[i]
@@ -250,7 +254,16 @@ func (u *ui) refuse(w http.ResponseWriter, hr *http.Request, p *Problem) {
 func (u *ui) link(datacenter string, parts ...string) string {
 	path := u.cfg.Path + url.PathEscape(datacenter)
 	for _, part := range parts {
+		if isDots(part) {
+			part = "~" + part
+		}
 		path += "/" + url.PathEscape(part)
 	}
 	return path
+}
+
+// isDots reports whether a name needs a tilde before it in an address. Browsers resolve "." and "..", even if they are escaped.
+func isDots(name string) bool {
+	dots := strings.TrimLeft(name, "~")
+	return dots == "." || dots == ".."
 }
