@@ -2,10 +2,15 @@ package ui
 
 import (
 	"io"
+	"io/fs"
 	"net/http"
 	"net/url"
+	"path"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/actor-consul/consul/messages"
 )
 
 // keyPage is a page that saves a key. Its address has the key.
@@ -64,5 +69,61 @@ func TestChange(t *testing.T) {
 	delete(api.answers, "/v1/kv/"+key)
 	if text := post(h, target, url.Values{"value": {"what I typed"}}).Body.String(); !strings.Contains(text, `value="what I typed"`) {
 		t.Errorf("what the user has typed is lost:\n%s", text)
+	}
+}
+
+func TestFailedChangeSaysWhatIsKnown(t *testing.T) {
+	for answer, want := range map[string]string{
+		"500 Invalid key": "422 The key was not saved",
+		"500 Invalid key: leadership lost while committing log":           "422 The key was not saved",
+		"500 rpc error making call: leadership lost while committing log": "503 The change may or may not have been applied",
+		"500 " + messages.ErrOutcomeUnknown.Error() + ": EOF":             "503 The change may or may not have been applied",
+		"500 " + messages.ErrCrashed.Error():                              "503 The change may or may not have been applied",
+		"500 " + messages.ErrUnavailable.Error():                          "500 The key was not saved",
+	} {
+		api := cluster("web")
+		api.answers["/v1/kv/a"] = answer
+		save := func(r *pageRequest) (string, error) {
+			_, err := saveKey(r)
+			return "", refused(err, "The key was not saved")
+		}
+		h := newUI(Config{API: api, Datacenter: "dc1"}, []page{{path: "kv/{key...}", template: "login", view: keyPage, change: save}})
+		got := post(h, "/ui/dc1/kv/a", url.Values{"value": {"x"}})
+		if status, title, _ := strings.Cut(want, " "); strconv.Itoa(got.Code) != status || !strings.Contains(got.Body.String(), title) {
+			t.Errorf("after %q, the status is %d, want %q: %s", answer, got.Code, want, got.Body)
+		}
+	}
+}
+
+func TestNamesOfDotsHaveAnAddress(t *testing.T) {
+	var got string
+	view := func(r *pageRequest) (any, error) {
+		got = r.Part("name")
+		return nil, nil
+	}
+	h := newUI(Config{API: cluster("web"), Datacenter: "dc1"}, []page{{path: "nodes/{name}", template: "empty", view: view}})
+	for _, name := range []string{".", "..", "~.", "~~..", "...", "~", "~a", "a.."} {
+		link := h.link("dc1", "nodes", name)
+		if get(h, path.Clean(link)); got != name {
+			t.Errorf("%s leads to %q, want %q", link, got, name)
+		}
+	}
+}
+
+// A browser would restore old fields into a page with a newer version, or with other choices at their positions.
+func TestBrowsersRestoreNoForm(t *testing.T) {
+	names, _ := fs.Glob(templateFiles, "templates/*")
+	forms := 0
+	for _, name := range names {
+		text, _ := templateFiles.ReadFile(name)
+		for _, form := range postForm.FindAllString(string(text), -1) {
+			tag, _, _ := strings.Cut(form, ">")
+			if forms++; !strings.Contains(tag, " action=") && !strings.Contains(tag, `autocomplete="off"`) {
+				t.Errorf(`%s: %s> lacks autocomplete="off"`, name, tag)
+			}
+		}
+	}
+	if forms == 0 {
+		t.Error("found no form")
 	}
 }

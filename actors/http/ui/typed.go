@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"bytes"
 	"maps"
 	"net/http"
 	"slices"
@@ -30,6 +31,10 @@ func (f *frame) retype() {
 	sent.Del("confirm")
 	sent.Del(formTokenField)
 	if value, err := f.typedValue(); err == nil && f.http.MultipartForm != nil && len(f.http.MultipartForm.File) > 0 {
+		sent.Del("minify")
+		if sent.Del("crlf"); bytes.Contains(value, []byte("\r\n")) {
+			sent.Set("crlf", "1")
+		}
 		if sent.Del("hex"); editable(value) {
 			sent.Set("value", string(value))
 		} else {

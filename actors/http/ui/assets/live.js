@@ -118,18 +118,13 @@
   }
 
   // key names an element among its siblings, in this version of the page and in the next one.
-  const key = (e) => (e.dataset && e.dataset.key) || e.getAttribute('id') || (e.localName === 'option' ? e.value : '');
-  const isSearch = (form) => form.matches('[data-search]');
-  const picked = (select) => [...select.options].findIndex((o) => o.defaultSelected);
-  const changed = (e) => {
-    if (e.type === 'checkbox' || e.type === 'radio') return e.checked !== e.defaultChecked;
-    if (e.type === 'select-one') return e.selectedIndex !== Math.max(0, picked(e));
-    return e.defaultValue !== undefined && e.value !== e.defaultValue;
-  };
-  // touched reports that the user has changed a form. An update leaves it alone, and never removes it.
-  const touched = (form) => !isSearch(form) && [...form.elements].some(changed);
-  const stays = (e) => e.nodeType === Node.ELEMENT_NODE &&
-    (e.matches('[data-stay]') || [e, ...e.querySelectorAll('form')].some((f) => f.localName === 'form' && touched(f)));
+  const key = (e) => e.dataset.key || e.getAttribute('id') || (e.localName === 'option' ? e.value : '') || (e.matches(buttons) ? purpose(e) : '');
+  // buttons are the forms without fields. Their target never changes: if it is outdated, the agent reports a conflict.
+  const buttons = 'form[method=post]:not(:has(textarea, select, input:not([type=hidden])))';
+  const purpose = (form) => [form.getAttribute('action'), ...[...form.querySelectorAll('button')].map((b) => b.name + '=' + b.value)].join(' ');
+  // inUse are the forms that the user has edited or is about to submit. An update neither changes nor removes them.
+  const inUse = 'form[data-edited], form[method=post]:has(button:is(:hover, :focus))';
+  const stays = (e) => e.matches('[data-stay], ' + inUse) || e.querySelector(inUse);
 
   const served = new WeakMap(); // whether the agent has sent details open
   const remember = () => document.querySelectorAll('main details').forEach((e) => { if (!served.has(e)) served.set(e, e.open); });
@@ -141,9 +136,9 @@
       if (from.data !== to.data) from.data = to.data;
       return;
     }
-    if (from.localName === 'form' && touched(from)) return;
+    if (from.matches(inUse) || from.matches(buttons)) return;
     // Details stay as the user has left them, until the agent opens or closes them.
-    const kept = from.localName === 'details' && served.get(from) === to.open ? 'open' : '';
+    const kept = from.localName === 'details' && (served.get(from) === to.open || stays(from)) ? 'open' : '';
     if (from.localName === 'details') served.set(from, to.open);
     for (const { name } of [...from.attributes]) if (!to.hasAttribute(name) && name !== kept) from.removeAttribute(name);
     for (const { name, value } of to.attributes) if (from.getAttribute(name) !== value && name !== kept) from.setAttribute(name, value);
@@ -239,7 +234,7 @@
   const search = (form) => {
     const url = new URL(location.href);
     url.search = new URLSearchParams([...new FormData(form)].filter(([, value]) => value));
-    history.replaceState(null, '', url);
+    history.replaceState(history.state, '', url);
     follow(true);
   };
   document.addEventListener('input', (event) => {

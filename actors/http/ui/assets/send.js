@@ -6,6 +6,14 @@
   const typed = (form) => form.matches('main form[method=post]:not([action])') && form.querySelector('textarea, select, input:not([type=hidden])');
   let sending = false;
 
+  // The second half of a double click, or a key that is held down, could confirm a question that the user has not seen yet.
+  document.addEventListener('click', (event) => {
+    if (event.detail > 1 && event.target.closest('form[method=post] button:not([type=button])')) event.preventDefault();
+  });
+  document.addEventListener('keydown', (event) => {
+    if (event.repeat && event.key === 'Enter' && event.target.matches('form[method=post] :not(textarea)')) event.preventDefault();
+  });
+
   document.addEventListener('submit', async (event) => {
     const form = event.target;
     if (!typed(form)) return;
@@ -57,6 +65,7 @@
     const response = await fetch(location.href, { method: 'POST', body, headers: { 'Consul-Form': 'script' } });
     const next = response.headers.get('Location');
     if (next) {
+      document.dispatchEvent(new Event('saved'));
       location.assign(next);
       return true;
     }
@@ -73,6 +82,7 @@
     document.title = page.title;
     const focus = answer.querySelector('[autofocus]');
     if (focus) focus.removeAttribute('autofocus'); // the browser would log that it ignores the attribute
+    answer.querySelectorAll('form[method=post]:not([action])').forEach((e) => { e.dataset.edited = ''; }); // they repeat the input
     main().replaceWith(answer);
     (focus || answer).focus({ preventScroll: true });
     if (focus && !problem) focus.scrollIntoView({ block: 'nearest' }); // a button has changed a part of the form

@@ -41,7 +41,7 @@ type tab struct {
 }
 
 // open starts a browser.
-func open(t testing.TB, agent *agenttest.Agent) *tab {
+func open(t testing.TB, agent *agenttest.Agent, flags ...chromedp.ExecAllocatorOption) *tab {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.StartTimeout(stepTimeout),
@@ -51,7 +51,7 @@ func open(t testing.TB, agent *agenttest.Agent) *tab {
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // Chromium has none for root
 	}
-	ctx, cancel := chromedp.NewExecAllocator(t.Context(), options...)
+	ctx, cancel := chromedp.NewExecAllocator(t.Context(), append(options, flags...)...)
 	t.Cleanup(cancel)
 	return openTab(ctx, t, agent)
 }

@@ -65,6 +65,7 @@ func TestTools(t *testing.T) {
 	}
 	b.hides("changed while you were editing it")
 	eval[string](b, "document.getElementById('value').value = "+strconv.Quote("{\n  \"a\": 2,\n  \"b\": 1\n}"))
+	eval[bool](b, `document.getElementById('value').dispatchEvent(new Event('input', { bubbles: true }))`)
 	put(`{"a":1,"b":3}`)
 	b.shows("changed while you were editing it")
 	b.offline.Store(true) // refused forms have an error status

@@ -33,7 +33,13 @@ func TestEveryPage(t *testing.T) {
 	own := fill(t, a)
 	b := open(t, a)
 	b.logIn()
-	kinds := newKinds(t)
+	b.walk(own, b.check)
+}
+
+// walk follows all links, and calls look while the browser shows the first page of each kind.
+func (b *tab) walk(own []string, look func(address string)) {
+	b.t.Helper()
+	kinds := newKinds(b.t)
 	queue := append(own, nowhere, "/ui/~/login", "/ui/dc1/acls/bootstrap", "/ui/dc1/acls/enrollment") // this cluster has no links to these
 	for _, address := range queue {
 		kinds.add(address)
@@ -45,11 +51,11 @@ func TestEveryPage(t *testing.T) {
 				queue = append(queue, link)
 			}
 		}
-		b.check(queue[n])
+		look(queue[n])
 	}
-	t.Logf("checked %d pages", len(queue))
+	b.t.Logf("visited %d pages", len(queue))
 	for _, path := range kinds.missing() {
-		t.Errorf("no link leads to a page %s", path)
+		b.t.Errorf("no link leads to a page %s", path)
 	}
 }
 
@@ -103,7 +109,7 @@ type kinds struct {
 }
 
 // newKinds reads the list of pages from its source, because these tests see the agent from outside.
-func newKinds(t *testing.T) *kinds {
+func newKinds(t testing.TB) *kinds {
 	t.Helper()
 	source, err := os.ReadFile("../../../../actors/http/ui/pages.go")
 	if err != nil {
