@@ -199,6 +199,9 @@ type HTTP struct {
 	UI                messages.UIConfig
 	EnableDebug       bool
 	Metrics           Metrics
+
+	// ParseHCL reads the config entries that users enter in the web interface. Optional.
+	ParseHCL func(source string, text []byte) (map[string]any, error)
 }
 
 // Metrics provides the metrics of the agent; see actors/http.

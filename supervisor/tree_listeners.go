@@ -184,6 +184,7 @@ func (b *builder) http() actor.Producer {
 		AllowWriteFrom: cfg.HTTP.AllowWriteFrom,
 		BlockEndpoints: cfg.HTTP.BlockEndpoints,
 		UI:             cfg.HTTP.UI,
+		ParseHCL:       cfg.HTTP.ParseHCL,
 		EnableDebug:    cfg.HTTP.EnableDebug || cfg.ACL.Enabled, // as in Consul; inherited ACLs that allow by default do not count
 
 		DiscoveryMaxStale: cfg.HTTP.DiscoveryMaxStale,

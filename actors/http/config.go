@@ -76,6 +76,8 @@ type Config struct {
 	Facts  Facts
 	Limits Limits
 	UI     messages.UIConfig
+	// ParseHCL is for ui.Config. Optional.
+	ParseHCL func(source string, text []byte) (map[string]any, error)
 
 	// Settings are in force until the first Reconfigure.
 	Settings messages.HTTPConfig

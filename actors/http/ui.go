@@ -57,7 +57,7 @@ func (a *api) builtInUI() http.Handler {
 		return sync.OnceValue(func() http.Handler {
 			return ui.New(ui.Config{
 				API: a, Path: cfg.Path, Datacenter: a.cfg.Facts.Datacenter, ACLs: acls, ReadOnly: cfg.ReadOnly, Secret: a.uiSecret, Dashboards: cfg.Dashboards, MaxValue: a.cfg.Limits.KVMaxValueSize,
-				MaxForm: a.maxForm(), Secure: a.isSecure(), PrimaryDatacenter: a.cfg.Invoker.PrimaryDatacenter, LeavePlan: a.cfg.LeavePlan,
+				MaxForm: a.maxForm(), Secure: a.isSecure(), PrimaryDatacenter: a.cfg.Invoker.PrimaryDatacenter, LeavePlan: a.cfg.LeavePlan, ParseHCL: a.cfg.ParseHCL,
 			})
 		})
 	}

@@ -83,11 +83,12 @@ func entryText(body []byte) (text string, index uint64, err error) {
 // saveConfigEntry checks and saves the entry of the form, unless it has changed since the user opened it.
 func saveConfigEntry(r *pageRequest) (string, error) {
 	text, kind, name := lines(r.http.PostForm.Get("text")), r.Part("kind"), r.Part("name")
-	if p := checkJSON(text); p != nil {
+	body, p := r.entryJSON(text)
+	if p != nil {
 		return "", p
 	}
 	var entry struct{ Kind, Name string }
-	if err := json.Unmarshal([]byte(text), &entry); err != nil {
+	if err := json.Unmarshal(body, &entry); err != nil {
 		return "", &Problem{Status: http.StatusBadRequest, Title: "This is not a config entry", Text: "Nothing was saved.", Remedy: "Write an object whose Kind and Name are strings in quotes."}
 	}
 	entry.Name = cmp.Or(entry.Name, kindNamed(entry.Kind).OnlyName)
@@ -98,14 +99,14 @@ func saveConfigEntry(r *pageRequest) (string, error) {
 			Next:   &menuEntry{Name: "Create an entry", Link: r.Link("config", "create")},
 		}
 	}
-	if invalid := r.invalidFilters(entry.Kind, entry.Name, []byte(text)); len(invalid) > 0 {
+	if invalid := r.invalidFilters(entry.Kind, entry.Name, body); len(invalid) > 0 {
 		return "", &Problem{Status: http.StatusBadRequest, Title: "The entry was not saved", Text: invalid[0].String() + ".", Remedy: "Use a selector such as Service.Meta.version or Service.Tags."}
 	}
 	index := r.http.PostForm.Get("index")
 	if kind == "" {
 		index = version(0)
 	}
-	switch saved, err := r.putEntry(entry.Kind, entry.Name, index, []byte(text)); {
+	switch saved, err := r.putEntry(entry.Kind, entry.Name, index, body); {
 	case err != nil:
 		return "", refused(err, "The entry was not saved").showKey(text)
 	case !saved && kind == "":
@@ -118,6 +119,25 @@ func saveConfigEntry(r *pageRequest) (string, error) {
 	}
 	r.done("Saved " + entry.Kind + " " + entry.Name)
 	return r.Link("config", entry.Kind, entry.Name), nil
+}
+
+// maxHCL limits the bytes of an entry in HCL, which is parsed before the API has checked the user's token.
+const maxHCL = 512 << 10
+
+// entryJSON returns the JSON for a config entry that the user has typed as JSON or HCL.
+func (r *pageRequest) entryJSON(text string) ([]byte, *Problem) {
+	if r.ui.cfg.ParseHCL == nil || strings.IndexAny(strings.TrimSpace(text), "{[") == 0 {
+		return []byte(text), checkJSON(text)
+	}
+	if len(text) > maxHCL {
+		return nil, &Problem{Status: http.StatusRequestEntityTooLarge, Title: "The entry is too large for HCL", Text: "Nothing was saved.", Remedy: "Use JSON, or consul config write."}
+	}
+	entry, err := r.ui.cfg.ParseHCL("entry", []byte(text))
+	if err != nil {
+		return nil, &Problem{Status: http.StatusBadRequest, Title: "Invalid HCL", Text: strings.Replace(err.Error(), "entry:", "Line ", 1) + ". Nothing was saved."}
+	}
+	body, _ := json.Marshal(entry) // without a body, the caller reports that this is not a config entry
+	return body, nil
 }
 
 // changedEntry explains why a check-and-set has failed. The next one is about the entry of now.

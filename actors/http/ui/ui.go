@@ -53,6 +53,8 @@ type Config struct {
 
 	// LeavePlan lists the steps of the agent's graceful leave.
 	LeavePlan []messages.LeaveProgress
+	// ParseHCL is the parser of `consul config write`. Without it, config entries must be JSON.
+	ParseHCL func(source string, text []byte) (map[string]any, error)
 }
 
 // ui is the http.Handler of the interface.

@@ -153,6 +153,7 @@ func httpSettings(rt *config.Runtime) supervisor.HTTP {
 		UnprintablePaths:  rt.DisableHTTPUnprintableCharFilter,
 		DenyIntentions:    rt.DeniesIntentions(),
 		UI:                rt.UI,
+		ParseHCL:          config.ParseObject,
 	}
 }
 
