@@ -116,9 +116,6 @@ func (m *comparison) compareService(name string) {
 		want = fmt.Sprintf("%d of %[1]d, unknown", len(instances))
 	}
 	for page, after := range map[string]string{"services": `data-key="` + name + `"`, path: "</h1>"} {
-		if page == "services" && m.healthExit == 3 {
-			continue
-		}
 		got := m.find(page, `(?s)`+after+`.*?<span class="share"><span[^>]*>(.*?)</span>`)
 		if got = strings.Replace(got, `<span class="hide">`, "", 1); got != want {
 			m.differs("%s shows %s as %q, but DNS and `consul health` have %q", page, name, got, want)
