@@ -180,6 +180,7 @@ type leadership struct {
 	busy        bool // a goroutine is writing
 	failures    int  // consecutive failures to establish leadership
 	disputes    int  // see recordDisputes
+	warned      bool // about these disputes
 
 	missing    *missingNodes
 	renames    renames

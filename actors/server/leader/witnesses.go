@@ -33,18 +33,23 @@ const (
 type failureTimes map[string]time.Time
 
 // update returns the times of the failures among changes, and the nodes that have failed within overloadTime.
-func (old failureTimes) update(changes []*change, now time.Time) (times failureTimes, recent []string) {
-	times = failureTimes{}
+func (times failureTimes) update(changes []*change, now time.Time) (next failureTimes, recent []string) {
+	next = failureTimes{}
 	for _, c := range changes {
 		if c.failed == "" {
 			continue
 		}
-		times[c.failed] = cmp.Or(old[c.failed], now)
-		if now.Sub(times[c.failed]) < overloadTime {
+		next[c.failed] = cmp.Or(times[c.failed], now)
+		if now.Sub(next[c.failed]) < overloadTime {
 			recent = append(recent, c.failed)
 		}
 	}
-	return times, recent
+	return next, recent
+}
+
+// anyOverdue reports whether overload no longer explains why one of the nodes is spared.
+func (times failureTimes) anyOverdue(nodes []string, now time.Time) bool {
+	return slices.ContainsFunc(nodes, func(node string) bool { return now.Sub(times[node]) > overloadTime+witnessTimeout })
 }
 
 // confirmFailures returns the changes without those that rest on an unconfirmed failure, and the nodes that it has spared. It blocks.
@@ -140,10 +145,11 @@ func (v *failureVotes) confirm(name string) bool {
 func (a *leaderActor) recordDisputes(nodes []string) time.Duration {
 	l := a.leadership
 	if len(nodes) == 0 {
-		l.disputes = 0
+		l.disputes, l.warned = 0, false
 		return l.renames.nextReconcile()
 	}
-	if l.disputes++; l.disputes == quickDisputes+6 { // after more than a second
+	if l.disputes++; !l.warned && l.disputes >= quickDisputes+6 && l.failedAt.anyOverdue(nodes, time.Now()) {
+		l.warned = true
 		a.log.Warn("not marking nodes as failed because they respond to pings or other servers see them alive; check the firewall for the LAN gossip port",
 			zap.Int("nodes", len(nodes)), zap.String("first", nodes[0]))
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -79,6 +80,21 @@ func TestSecondFailureHasItsOwnTime(t *testing.T) {
 	times, _ = times.update(nil, now.Add(time.Second))
 	if _, recent := times.update(failure, now.Add(time.Minute)); !slices.Equal(recent, []string{"n"}) {
 		t.Errorf("the recent failures are %q", recent)
+	}
+}
+
+// Agents that freeze one after the other keep the leader in disputes, although no firewall is involved.
+func TestWarningNeedsALastingDispute(t *testing.T) {
+	for age, want := range map[time.Duration]int{2 * time.Second: 0, time.Minute: 1} {
+		core, logged := observer.New(zap.WarnLevel)
+		a := &leaderActor{log: zap.New(core), leadership: &leadership{}}
+		for range 20 {
+			a.leadership.failedAt = failureTimes{"n": time.Now().Add(-age)}
+			a.recordDisputes([]string{"n"})
+		}
+		if logged.Len() != want {
+			t.Errorf("%d warnings about a failure of %s ago, want %d", logged.Len(), age, want)
+		}
 	}
 }
 
