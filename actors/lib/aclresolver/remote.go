@@ -142,7 +142,7 @@ func (r *Resolver) down(allow bool) acl.Rights {
 		cause = cmp.Or(r.cfg.Remote.Blocked(), cause)
 	}
 	if r.cfg.Inherited.Load().ACLPending { // `consul join` is denied like any other request
-		cause = fmt.Errorf("%w. Until it has learned the servers' default policy, this agent can join only through retry_join", cause)
+		cause = fmt.Errorf("%w. This agent denies requests until it has learned the servers' default policy; give it retry_join, or set acl.default_policy", cause)
 	}
 	err := unchecked(cause.Error())
 	if allow {

@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -123,7 +124,7 @@ func ownClientStatus(ctx context.Context, a dispatch.Access, silent bool) (statu
 	go func() { resolved <- a.Rights() }()
 	select {
 	case rights = <-resolved:
-		if err := mayReadLocalStatus(a, rights); err != nil && !silent {
+		if err := mayReadLocalStatus(a, rights); err != nil && !silent && !errors.Is(err, endpoint.ErrTokenUnchecked) {
 			return statusrpc.Status{}, err
 		} else if err != nil {
 			rights = nil

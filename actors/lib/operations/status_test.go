@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actortest"
 	"github.com/actor-consul/consul/actors/lib/condition"
 	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/operations"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
@@ -89,6 +90,16 @@ func TestStatusThroughClient(t *testing.T) {
 				t.Errorf("with %q: got %q, want %q", servers, got, want)
 			}
 		})
+	}
+}
+
+// The agent has met Consul's servers in gossip, but cannot reach them to check a token.
+func TestStatusWithUncheckedToken(t *testing.T) {
+	s, err := operations.Status(t.Context(), statusClient(t, []string{"consul"}, func(cfg *dispatch.Config) {
+		cfg.Rights = func(acl.Caller) acl.Rights { return &acl.Unresolved{Err: endpoint.ErrTokenUnchecked} }
+	}), "")
+	if err != nil || s.Source != "client" || s.Hidden != 1 {
+		t.Errorf("got %+v and %v, want the agent's own status without the other node", s, err)
 	}
 }
 
