@@ -93,7 +93,7 @@ func unknownIn(in *jsonCursor, t reflect.Type) (found []*Field) {
 }
 
 // onlyOnce lists the fields whose repetition would replace a check.
-var onlyOnce = [][]byte{[]byte("Check"), []byte("Checks"), []byte("HTTP"), []byte("TCP"), []byte("GRPC")}
+var onlyOnce = bytes.Fields([]byte("Check Checks HTTP TCP UDP GRPC H2PING Args ScriptArgs OSService AliasService"))
 
 func unknownInStruct(in *jsonCursor, t reflect.Type) (found []*Field) {
 	fields := jsonFieldsOf(t)
