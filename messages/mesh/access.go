@@ -2,6 +2,7 @@ package mesh
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/hashicorp/consul/api"
 
@@ -51,11 +52,22 @@ func accessOf(allows, denies bool) Access {
 
 // matchesAll reports whether a step applies to every request.
 func (p *Policy) matchesAll(s Step) bool {
-	everyPath := []*api.IntentionHTTPPermission{{}, {PathPrefix: "/"}, {PathRegex: ".*"}, {PathRegex: "/.*"}}
-	return len(s.Methods)+len(s.Headers) == 0 && slices.ContainsFunc(everyPath, func(every *api.IntentionHTTPPermission) bool {
+	every := defaultCatchAlls()
+	if p.Normalization != (match.Normalization{}) {
+		every = catchAlls(p.Normalization)
+	}
+	return len(s.Methods)+len(s.Headers) == 0 && slices.Contains(every, s.Path)
+}
+
+var defaultCatchAlls = sync.OnceValue(func() []match.Text { return catchAlls(match.Normalization{}) })
+
+// catchAlls returns the conditions that every path meets.
+func catchAlls(n match.Normalization) (all []match.Text) {
+	for _, every := range []*api.IntentionHTTPPermission{{}, {PathPrefix: "/"}, {PathRegex: ".*"}, {PathRegex: "/.*"}} {
 		permission := &api.IntentionPermission{HTTP: every}
-		return s.Path == match.Granting(permission, p.Normalization).Path || s.Path == match.Restricting(permission, p.Normalization).Path
-	})
+		all = append(all, match.Granting(permission, n).Path, match.Restricting(permission, n).Path)
+	}
+	return all
 }
 
 // Access is Policy.Access for any pair of services.
@@ -67,5 +79,5 @@ func (d *Decisions) Access(source wire.IntentionSource, destination string) Acce
 	for _, at := range d.positions(source, destination) {
 		matching = append(matching, d.all[at])
 	}
-	return NewPolicy(matching, Settings{DefaultDeny: d.deny}).Access(source)
+	return NewPolicy(matching, Settings{DefaultDeny: d.deny, summary: true}).Access(source)
 }

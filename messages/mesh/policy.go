@@ -29,6 +29,8 @@ type Settings struct {
 	// TrustDomains maps peer names to trust domains. Certificates do not distinguish peers that share one, so the intentions of
 	// each of these peers apply to all of them. Optional.
 	TrustDomains map[string]string
+
+	summary bool // only Access is called, so the steps need no matchers
 }
 
 // Rule is an intention that decides for at least one caller.
@@ -106,7 +108,9 @@ func (p *Policy) steps(in *wire.Intention) (steps []Step) {
 		return steps
 	}
 	add := func(s Step) {
-		s.matcher = s.Matcher()
+		if !p.summary {
+			s.matcher = s.Matcher()
+		}
 		steps = append(steps, s)
 	}
 	if !p.Normalization.InsecureDisablePathNormalization && slices.ContainsFunc(in.Permissions, hasPath) {

@@ -14,11 +14,16 @@ var MeshMap = Read[wire.DCSpecificRequest, wire.IndexedMeshMap]{"Internal.MeshMa
 func meshMap(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedMeshMap) error {
 	index, changed, services, outside := env.View.MeshMap(env.Watch, env.Datacenter)
 	reply.Index, env.LastChange = index, changed
+	canRead := func(a acl.Rights, name string) bool { return a.Allows(acl.ServiceRead(name)) }
+	seen := visible(env, &reply.QueryMeta, services, func(a acl.Rights, s *wire.MeshService) bool { return canRead(a, s.Name) })
+	if len(seen) < len(services) {
+		env.hideCalls(services, seen, reply.ResultsFilteredByACLs)
+	}
 	_, entries := env.View.ConfigEntries(nil, wire.IntentionKind)
 	decisions := mesh.NewDecisions(wire.Intentions(entries), env.DenyIntentions)
-	for _, s := range services {
+	for _, s := range seen {
 		for _, c := range s.Calls {
-			if c.Peer == "" && c.Datacenter == "" && !c.Query && s.Kind != wire.ServiceKindTerminatingGateway {
+			if hasDecision(s, c) {
 				source := wire.IntentionSource{Name: s.Name}
 				c.Decision = string(decisions.Access(source, c.To))
 				if by := decisions.Decide(source, c.To).By; by != nil {
@@ -27,14 +32,14 @@ func meshMap(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedMeshMap) er
 			}
 		}
 	}
-	canRead := func(a acl.Rights, name string) bool { return a.Allows(acl.ServiceRead(name)) }
-	seen := visible(env, &reply.QueryMeta, services, func(a acl.Rights, s *wire.MeshService) bool { return canRead(a, s.Name) })
-	if len(seen) < len(services) {
-		env.hideCalls(services, seen, reply.ResultsFilteredByACLs)
-	}
 	reply.MeshMap = &wire.MeshMap{Services: seen, DefaultAllow: !env.DenyIntentions}
 	reply.MeshMap.Outside = len(visible(env, &reply.QueryMeta, outside, canRead))
 	return nil
+}
+
+// hasDecision reports whether this datacenter's intentions decide about a call.
+func hasDecision(s *wire.MeshService, c *wire.MeshCall) bool {
+	return c.Peer == "" && c.Datacenter == "" && !c.Query && s.Kind != wire.ServiceKindTerminatingGateway
 }
 
 // hideCalls removes the connections to services that the caller may not read. With tell, it reports how many it removed. It
@@ -50,7 +55,7 @@ func (env *Env) hideCalls(all, seen []*wire.MeshService, tell bool) {
 			switch to := byName[c.To]; {
 			case hidden && tell:
 				s.HiddenCalls++
-			case !hidden && tell && byName[s.Name] == nil && to != nil && c.Decision != "":
+			case !hidden && tell && byName[s.Name] == nil && to != nil && hasDecision(s, c):
 				to.HiddenCallers++
 			}
 			return hidden
