@@ -120,12 +120,15 @@ func TestMaintenanceForm(t *testing.T) {
 	body, err := json.Marshal(wire.RegisterRequest{Node: "ext", SkipNodeUpdate: true, Check: check})
 	agenttest.Check(t, err)
 	u.put("/v1/catalog/register", string(body), http.StatusOK)
+	terms.Author = "" // a change has its own author, and there are no tokens here
+	check.Output = terms.String()
 
 	first := u.open(form)
 	u.submit(first, form, "enable", "true", "reason", "diskand fan", "duration", first.find(asBefore))
 	if got := u.maintenance("ext"); got.Notes != check.Notes || got.Output != check.Output {
 		t.Errorf("saving without an edit gives %q and %q", got.Notes, got.Output)
 	}
+	first = u.open(form)
 	u.submit(first, form, "enable", "true", "reason", "new", "duration", first.find(asBefore)).shows(http.StatusOK, "Changed the maintenance of ext.")
 	if got := u.maintenance("ext"); got.Notes != "new" || got.Output != check.Output {
 		t.Errorf("a new reason gives %q and %q, want the terms %q", got.Notes, got.Output, check.Output)
@@ -133,7 +136,7 @@ func TestMaintenanceForm(t *testing.T) {
 
 	conflict := u.submit(first, form, "enable", "true", "reason", "mine", "duration", "4h").shows(http.StatusConflict, "Reason: new.", `value="mine"`)
 	u.submit(first, form, "enable", "false").shows(http.StatusConflict, "has changed")
-	u.submit(conflict, form, "enable", "true", "reason", "mine", "duration", "4h").shows(http.StatusOK, "In maintenance: mine", "in 4 hours", "1 h ago</time> by CI")
+	u.submit(conflict, form, "enable", "true", "reason", "mine", "duration", "4h").shows(http.StatusOK, "In maintenance: mine", "in 4 hours", "1 h ago</time>")
 }
 
 func TestMaintenanceNotices(t *testing.T) {

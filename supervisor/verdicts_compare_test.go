@@ -113,7 +113,7 @@ func (m *comparison) compareService(name string) {
 	if m.healthExit == 3 && count[api.HealthPassing] < len(instances) {
 		return // the page shows the last known faults
 	} else if m.healthExit == 3 {
-		want = fmt.Sprintf("%d of %[1]d, unknown", len(instances))
+		want = fmt.Sprintf("? of %d, unknown", len(instances))
 	}
 	for page, after := range map[string]string{"services": `data-key="` + name + `"`, path: "</h1>"} {
 		got := m.find(page, `(?s)`+after+`.*?<span class="share"><span[^>]*>(.*?)</span>`)

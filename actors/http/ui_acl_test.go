@@ -185,7 +185,7 @@ func TestConflictKeepsBothChanges(t *testing.T) {
 	page := "acls/policies/" + policy + "/edit"
 	form := p.open(page, "rules", "# mine", "name", "q")
 	p.put("acl/policy/"+policy, `{"Name":"p","Rules":"# theirs","Description":"b\nc","Datacenters":["dc2"]}`)
-	resolve(page, form, "Name (changed by you)\np|Description (changed by another client)\nb\nc|Datacenters (changed by another client)\ndc2|saving overwrites this)\n# theirs")
+	resolve(page, form, "Name (changed by you; saving overwrites this)\np|Description (changed by another client)\nb\nc|Datacenters (changed by another client)\ndc2|saving overwrites this)\n# theirs")
 	p.has("acl/policy/"+policy, `"Name":"q","Description":"b\nc","Rules":"# mine","Datacenters":["dc2"]`)
 
 	p.put("acl/policy", `{"Name":"other"}`)

@@ -77,13 +77,13 @@ func (u routingUI) get(page string) *httptest.ResponseRecorder {
 	return call(u.api, "GET", "/ui/dc1/"+page, "")
 }
 
-var hiddenOrConfirm = regexp.MustCompile(`(?:type="hidden"|<button) name="(index|confirm)" value="([^"]*)"`)
+var hiddenOrConfirm = regexp.MustCompile(`(?:type="hidden"|<button) name="(index|target|confirm)" value="([^"]*)"`)
 
 // post submits fields, as names and values in turn, together with the version and the confirmation on a page.
 func (u routingUI) post(page string, shown *httptest.ResponseRecorder, fields ...string) *httptest.ResponseRecorder {
 	form := url.Values{}
 	for _, m := range hiddenOrConfirm.FindAllStringSubmatch(shown.Body.String(), -1) {
-		form.Set(m[1], html.UnescapeString(m[2]))
+		form.Add(m[1], html.UnescapeString(m[2]))
 	}
 	for pair := range slices.Chunk(fields, 2) {
 		form.Set(pair[0], pair[1])
@@ -228,6 +228,15 @@ func TestUIWeightsWarnBeforeTheWrite(t *testing.T) {
 	u.write(fmt.Sprintf(webRouter, "/"))
 	u.want(u.get(webRouting), http.StatusOK, "!Requests to v2 fail", "The splitter gets no requests")
 	u.want(save(u.get(webRouting), "50", "50"), http.StatusConflict, "All mesh traffic for web will go to v1 (")
+}
+
+func TestUIWeightsStayWithTheirTargets(t *testing.T) {
+	u := newRoutingUI(t, "1", "2")
+	u.write(webIsHTTP, webSubsets, fmt.Sprintf(webSplit, 90, 10))
+	shown := u.get(webRouting)
+	u.write(`{"Kind": "service-splitter", "Name": "web", "Splits": [{"Weight": 5, "ServiceSubset": "v2"}, {"Weight": 95, "ServiceSubset": "v1"}]}`)
+	conflict := u.post(webRouting, shown, "weight-0", "70", "weight-1", "30")
+	u.want(conflict, http.StatusConflict, `value="30" aria-label="Share of v2"`)
 }
 
 func TestUIRoutingOutsideTheMesh(t *testing.T) {

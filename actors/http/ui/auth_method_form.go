@@ -100,11 +100,10 @@ func typedConfig(text string) (config map[string]any, err error) {
 
 // typedDuration returns the duration of a field. It is 0 if the field is empty.
 func typedDuration(text string) (time.Duration, error) {
-	text = strings.ReplaceAll(text, " ", "")
-	if text == "" {
+	if text = strings.TrimSpace(text); text == "" {
 		return 0, nil
 	}
-	d, err := time.ParseDuration(text)
+	d, err := time.ParseDuration(strings.ReplaceAll(text, " ", ""))
 	if err != nil {
 		return 0, &Problem{Status: http.StatusBadRequest, Title: text + " is not a duration", Text: "Nothing was saved.", Remedy: "Write a number with the unit s, m or h, such as 30m, or 168h for 7 days."}
 	}

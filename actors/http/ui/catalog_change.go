@@ -2,16 +2,12 @@ package ui
 
 import (
 	"fmt"
-	"hash/crc32"
 	"net/http"
-	"strings"
 	"time"
 )
 
 // versionOfTexts returns the version of something that has no index of its own.
-func versionOfTexts(texts ...string) string {
-	return fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(strings.Join(texts, "\x00"))))
-}
+func versionOfTexts(texts ...string) string { return valueDigest(fmt.Sprintf("%q", texts)) }
 
 // checkShown returns a conflict if a form was rendered for a different version. The form then comes back with the current version, below
 // the text now, which describes it.

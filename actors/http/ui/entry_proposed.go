@@ -90,6 +90,9 @@ func (p *proposedEntries) conflict(service string) *Problem {
 			return wouldBreak("the ingress gateway "+e.Name, err.Error(), "Set the protocol in the service-defaults of "+service+" first, and then the same protocol in the gateway's listener.")
 		}
 	}
+	if p.r.neededProtocol(service) == nil { // its protocol does not change
+		return nil
+	}
 	var routes []*api.TCPRouteConfigEntry
 	_ = p.r.read(&routes, "/v1/config/", api.TCPRoute) // the servers do not check them, and older ones lack the kind
 	for _, e := range routes {

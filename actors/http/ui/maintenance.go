@@ -220,7 +220,7 @@ func (r *pageRequest) checkMaintenance(u upkeep) error {
 
 // editedReason returns the stored reason if the user has not edited it, because an input field drops line breaks.
 func (u upkeep) editedReason(typed string) string {
-	if typed == strings.NewReplacer("\r", "", "\n", "").Replace(u.Reason()) {
+	if typed == asOneLine.Replace(u.Reason()) {
 		return u.Reason()
 	}
 	return strings.TrimSpace(typed)

@@ -102,7 +102,7 @@ func (all formFields) conflict(what string, form url.Values, editable bool) *Pro
 		case !theirs && !mine:
 			continue
 		case !theirs:
-			by = "you"
+			by = "you; saving overwrites this"
 		case mine && f.many:
 			by = "you and another client; merged below"
 		case mine:

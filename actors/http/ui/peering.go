@@ -59,7 +59,7 @@ func peeringPage(r *pageRequest) (any, error) {
 			view.Services, health[s.Name] = append(view.Services, s.Name), healthOfShare(s.Share)
 		}
 	}
-	exported, err := r.exportedTo(p)
+	exported, err := r.knownExports(p)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func removePeering(r *pageRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	exported, err := r.exportedTo(p)
+	exported, err := r.knownExports(p)
 	if err != nil {
 		return nil, err
 	}

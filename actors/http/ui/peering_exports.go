@@ -31,6 +31,15 @@ func (r *pageRequest) exportedTo(p *peering) (names []string, err error) {
 	return names, err
 }
 
+// knownExports is exportedTo with the names on the peering's stream, in case the user may not read the services.
+func (r *pageRequest) knownExports(p *peering) ([]string, error) {
+	names, err := r.exportedTo(p)
+	if r.hidden && !p.Ended() {
+		names = slices.Compact(slices.Sorted(slices.Values(append(names, p.StreamStatus.ExportedServices...))))
+	}
+	return names, err
+}
+
 // namesFor returns the names that an entry lists for a peer, sorted.
 func namesFor(e *api.ExportedServicesConfigEntry, peer string) (names []string) {
 	for _, s := range configentry.Exports(e) {
@@ -91,7 +100,7 @@ func stopExportPage(r *pageRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	exported, err := r.exportedTo(p)
+	exported, err := r.knownExports(p)
 	if err != nil {
 		return nil, err
 	}

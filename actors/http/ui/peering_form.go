@@ -3,7 +3,6 @@ package ui
 import (
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
@@ -25,14 +24,14 @@ func createPeering(r *pageRequest) (string, error) {
 	if !form.Has("token") {
 		request, answer := api.PeeringGenerateTokenRequest{PeerName: name, ServerExternalAddresses: commas(form.Get("addresses"))}, api.PeeringGenerateTokenResponse{}
 		if err := r.write(http.MethodPost, &answer, request, "/v1/peering/token", ""); err != nil {
-			return "", refusedPeering(err, "The token was not generated")
+			return "", refused(err, "The token was not generated")
 		}
 		r.made = answer.PeeringToken
 		return "", nil
 	}
 	request := api.PeeringEstablishRequest{PeerName: name, PeeringToken: strings.Join(strings.Fields(form.Get("token")), "")}
 	if err := r.write(http.MethodPost, nil, request, "/v1/peering/establish", ""); err != nil {
-		return "", refusedPeering(err, "The peering was not established")
+		return "", refusedEstablish(err)
 	}
 	r.done("Established the peering with " + name)
 	return r.Link("peers", name), nil
@@ -40,18 +39,9 @@ func createPeering(r *pageRequest) (string, error) {
 
 var errUndecodableToken = wire.NewError("failed to decode token")
 
-// invalidPeering lists the errors about the form's input. As in Consul, the API returns them with status 500.
-var invalidPeering = []error{
-	errUndecodableToken, wire.NewErrorAfter(`(?s).*`, " is not a valid peer"), wire.NewError("peering token "), wire.NewError("cannot create "),
-	wire.NewError("cannot establish the peering"), wire.NewErrorAfter(`.*`, "is marked for deletion"),
-}
-
-// refusedPeering is refused, with status 400 for invalid input.
-func refusedPeering(err error, title string) *Problem {
-	p := refused(err, title)
-	if slices.ContainsFunc(invalidPeering, func(invalid error) bool { return errors.Is(err, invalid) }) {
-		p.Status = http.StatusBadRequest
-	}
+// refusedEstablish is refused, without the decoder's own text about a wrong token.
+func refusedEstablish(err error) *Problem {
+	p := refused(err, "The peering was not established")
 	if errors.Is(err, errUndecodableToken) {
 		p.Text, p.Remedy = "The text is not a peering token.", "Paste the whole token that the other cluster generated."
 	}

@@ -40,7 +40,7 @@ func newImportedService(peer, name string, instances wire.CheckServiceNodes) *im
 // imports reads the services of all peers, sorted by peer and name. known is false if the read fails, or if ACLs may have hidden them.
 func (r *pageRequest) imports() (all []*importedService, known bool) {
 	var byPeer map[string]wire.CheckServiceNodes
-	err := r.read(&byPeer, summariesPath, "", "peer", wire.WildcardName)
+	err := r.read(&byPeer, summariesPath, "", "peer", wire.WildcardName, "filter", `Service.PeerName != ""`)
 	if r.reads = r.reads[:len(r.reads)-1]; err != nil { // each page that needs the imports already watches the catalog, or polls
 		return nil, false
 	}

@@ -14,7 +14,7 @@ import (
 // forecast says what will happen to a service's traffic after a change.
 type forecast struct {
 	Text     string
-	Doubtful bool     // some requests will fail or fail over, or that is unknown
+	Doubtful bool     // some requests will fail or fail over, or the chain is unknown
 	routes   []*route // nil: the chain is unknown or invalid
 }
 
@@ -38,7 +38,7 @@ func (p *proposedEntries) forecast(service string) forecast {
 		for _, s := range r.Shares {
 			if s.Weight > 0 {
 				shares = append(shares, p.describe(s))
-				f.Doubtful = f.Doubtful || s.Target.Down() || s.Target.Health == nil && !s.Target.External
+				f.Doubtful = f.Doubtful || s.Target.Down()
 			}
 		}
 		which := "Requests that match route " + fmt.Sprint(r.Number)

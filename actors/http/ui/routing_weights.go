@@ -3,8 +3,10 @@ package ui
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,7 +31,7 @@ func newWeightsForm(e *api.ServiceSplitterConfigEntry) *weightsForm {
 	form := &weightsForm{Version: version(e.ModifyIndex)}
 	for i, s := range e.Splits {
 		t := target{Service: cmp.Or(s.Service, e.Name), ServiceSubset: s.ServiceSubset}
-		field := weightField{Field: "weight-" + strconv.Itoa(i), Title: t.title(e.Name), Weight: fmt.Sprint(s.Weight)}
+		field := weightField{Field: weightName(i), Title: t.title(e.Name), Weight: fmt.Sprint(s.Weight)}
 		if t.Service == e.Name {
 			field.Subset = s.ServiceSubset
 		}
@@ -52,6 +54,22 @@ func (f *weightsForm) IsCanary() bool {
 	return f != nil && !slices.ContainsFunc(f.Splits, func(s weightField) bool { return s.Subset == "" })
 }
 
+// reorder moves the submitted weights to the positions that their targets have now. Those of new targets remain as they are stored.
+func (f *weightsForm) reorder(form url.Values) {
+	seen, typed := form["target"], maps.Clone(form)
+	for i, s := range f.Splits {
+		switch at := slices.Index(seen, s.Title); {
+		case seen == nil, i < len(seen) && seen[i] == s.Title:
+		case at < 0:
+			form.Set(s.Field, s.Weight)
+		default:
+			form.Set(s.Field, typed.Get(weightName(at)))
+		}
+	}
+}
+
+func weightName(position int) string { return "weight-" + strconv.Itoa(position) }
+
 // weights returns the form for the splitter of a service, or nil if it has none.
 func (r *pageRequest) weights(service string) *weightsForm {
 	e := new(api.ServiceSplitterConfigEntry)
@@ -68,6 +86,7 @@ func saveWeights(r *pageRequest) (string, error) {
 		return "", err
 	}
 	was := newWeightsForm(e)
+	was.reorder(r.http.PostForm)
 	if err := r.unchanged(was.Version, "splitter", was.String()); err != nil {
 		return "", err
 	}

@@ -109,12 +109,13 @@ func checkMaintenance(a dispatch.Access, args *wire.MaintenanceRequest) error {
 	return nil
 }
 
-// maintenanceTerms keeps the start and the author of a maintenance that is already in effect.
+// maintenanceTerms keeps the start of a maintenance that is already in effect.
 func maintenanceTerms(a dispatch.Access, args *wire.MaintenanceRequest, before *wire.HealthCheck) wire.MaintenanceTerms {
 	terms := wire.MaintenanceTerms{Begin: time.Now()}
 	if before != nil && before.MarksMaintenance() {
-		terms = wire.ParseMaintenanceTerms(before.Output)
-	} else if t := a.Agent().View().ACLTokenBySecret(nil, args.Token); t != nil {
+		terms.Begin = wire.ParseMaintenanceTerms(before.Output).Begin
+	}
+	if t := a.Agent().View().ACLTokenBySecret(nil, args.Token); t != nil {
 		terms.Author = cmp.Or(t.Label(), t.AccessorID)
 	}
 	if terms.End = args.Until; terms.End.IsZero() && args.Duration > 0 {

@@ -121,11 +121,11 @@ func TestPeeringPages(t *testing.T) {
 	}
 
 	t.Run("invalid_input", func(t *testing.T) {
-		east.submit(t, "peers/~/create", "name=No+Name", 400, "not a valid peer name")
-		east.submit(t, "peers/~/create", "name=north&addresses=nowhere", 400, "want HOST:PORT")
-		east.submit(t, "peers/~/create", "name=north&token=no+token!", 400, "not a peering token", "!base64")
-		east.submit(t, "peers/~/create", "name=north&token=e30=", 400, "addresses value is empty")
-		west.submit(t, "peers/~/create", "name=east", 400, "already an established peering")
+		east.submit(t, "peers/~/create", "name=No+Name", 422, "not a valid peer name")
+		east.submit(t, "peers/~/create", "name=north&addresses=nowhere", 422, "want HOST:PORT")
+		east.submit(t, "peers/~/create", "name=north&token=no+token!", 422, "not a peering token", "!base64")
+		east.submit(t, "peers/~/create", "name=north&token=e30=", 422, "addresses value is empty")
+		west.submit(t, "peers/~/create", "name=east", 422, "already an established peering")
 	})
 	t.Run("export", func(t *testing.T) {
 		west.shows(t, "mesh", "web cannot reach db of the peer east", "no instance of it is imported")

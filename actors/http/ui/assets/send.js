@@ -3,8 +3,9 @@
 'use strict';
 (() => {
   const main = () => document.getElementById('main');
-  const typed = (form) => form.matches('main form[method=post]:not([action])') && form.querySelector('textarea, select, input:not([type=hidden])');
+  const typed = (form) => form.matches('main form:not([action])') && form.querySelector('textarea, select, input:not([type=hidden])');
   let sending = false;
+  let patience = 0; // until this time, the page waits for the response to a form that the browser itself has sent
 
   // The second half of a double click, or a key that is held down, could confirm a question that the user has not seen yet.
   document.addEventListener('click', (event) => {
@@ -16,7 +17,12 @@
 
   document.addEventListener('submit', async (event) => {
     const form = event.target;
-    if (!typed(form)) return;
+    if (!form.matches('[method=post]')) return;
+    if (!typed(form)) {
+      if (event.timeStamp < patience) event.preventDefault();
+      else patience = event.timeStamp + 5000;
+      return;
+    }
     event.preventDefault();
     if (sending) return;
     sending = true;

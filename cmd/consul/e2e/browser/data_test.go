@@ -22,7 +22,7 @@ const (
 const long = "a-service-with-a-name-that-is-longer-than-any-screen-of-a-phone-is-wide"
 
 // fill stores something for each kind of page. It returns the addresses of a token and a policy that can be
-// changed, unlike those that a cluster has from the beginning.
+// changed, unlike those that a cluster has from the beginning, of a node without an agent, and of a splitter.
 func fill(t *testing.T, a *agenttest.Agent) []string {
 	t.Helper()
 	client := a.Manager()
@@ -67,7 +67,7 @@ func fill(t *testing.T, a *agenttest.Agent) []string {
 	must(err)
 	fillMesh(t, client)
 	fillPeer(t, client)
-	return []string{"/ui/dc1/acls/tokens/" + token.AccessorID, "/ui/dc1/acls/policies/" + web.ID}
+	return []string{"/ui/dc1/acls/tokens/" + token.AccessorID, "/ui/dc1/acls/policies/" + web.ID, "/ui/dc1/nodes/oak", "/ui/dc1/services/payments/routing"}
 }
 
 // publicKey is a key for tokens of the auth method. There are no such tokens.

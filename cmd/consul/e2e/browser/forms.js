@@ -40,7 +40,7 @@
 
     // button returns the middle of the first button that submits the form, and nothing if the browser would not submit it.
     button() {
-      const button = form && [...form.querySelectorAll('button:not([type=button], [name=edit])')].find((e) => e.checkVisibility({ opacityProperty: true }));
+      const button = form && [...form.querySelectorAll('button:not([type=button], [name=edit], .hide)')].find((e) => e.checkVisibility({ opacityProperty: true }));
       if (!button || !form.checkValidity()) return [];
       button.scrollIntoView({ block: 'center' });
       const box = button.getBoundingClientRect();

@@ -33,12 +33,12 @@ type form struct {
 // every object.
 func TestEveryForm(t *testing.T) {
 	t.Parallel()
-	a := start(t, "-hcl", accessControl, "-hcl", `limits { kv_history_prefixes = ["app/"] }`)
-	own := append(fill(t, a), "/ui/dc1/services/payments/routing", "/ui/dc1/services/payments/canary")
+	a := start(t, "-hcl", accessControl, "-hcl", `limits { kv_history_prefixes = ["app/", "lock"] }`)
+	own := fill(t, a)
 	other := &otherUser{t: t, client: a.Manager()}
-	other.changeAll() // keys get a history
+	other.changeAll()                                                  // keys get a history
 	b := open(t, a, chromedp.Flag("disable-back-forward-cache", true)) // as after some minutes
-	b.offline.Store(true) // refused forms have an error status
+	b.offline.Store(true)                                              // refused forms have an error status
 	b.logIn()
 
 	var forms []form
@@ -54,6 +54,9 @@ func TestEveryForm(t *testing.T) {
 	state, err := io.ReadAll(saved)
 	other.must(err)
 	for _, f := range forms {
+		if strings.Contains(f.address, "&version=") { // no restored key has that version
+			continue
+		}
 		if strings.HasSuffix(f.address, "/login") || strings.HasSuffix(f.address, ui.LeavePath) { // they would end the test's login or agent
 			continue
 		}
@@ -124,12 +127,17 @@ func (f form) wantSent(when, want string) {
 func (f form) keepsItsVersion() {
 	f.t.Helper()
 	f.begin()
+	if strings.Contains(f.address, "do=history") { // the restore has ended the keys' history
+		f.other.changeAll()
+		f.other.changeAll()
+		f.begin()
+	}
 	user[bool](f, "hesitate()")
 	seen := user[string](f, "sent()")
 	f.other.changeAll()
 	user[bool](f, "update()")
 	f.wantSent("after a live update", seen)
-	f.submit()
+	f.doubleClick()
 	f.other.wantKept(f.address + ", after a live update")
 }
 
@@ -148,7 +156,7 @@ func (f form) survivesBack() {
 	f.do(chromedp.Reload())
 	user[bool](f, "update()")
 	f.wantSent("after a reload", chosen)
-	f.submit()
+	f.doubleClick()
 	f.other.wantKept(f.address + ", after Back")
 }
 
@@ -156,7 +164,7 @@ func (f form) survivesBack() {
 func (f form) savesOnce() {
 	f.t.Helper()
 	f.begin()
-	if !user[bool](f, "edit('again')") || !f.submit() {
+	if !user[bool](f, "edit('again')") || f.submit() == nil {
 		return
 	}
 	if eval[bool](f.tab, fmt.Sprintf(`location.pathname + location.search === %q`, f.address)) {
@@ -168,20 +176,38 @@ func (f form) savesOnce() {
 	f.wantSent("when it is opened anew instead of with Back", again)
 }
 
-// submit double-clicks the form's button, and waits for the response. It returns false if the browser finds the form incomplete.
-func (f form) submit() bool {
+// submit clicks the form's button, waits for the response, and returns the position. That is nil if the browser finds the form incomplete.
+func (f form) submit() []float64 {
 	f.t.Helper()
 	at := user[[]float64](f, "button()")
 	if len(at) == 0 {
-		return false
+		return nil
 	}
 	f.do(chromedp.MouseClickXY(at[0], at[1]))
 	f.gets(`!document.querySelector('[data-submitted]')`)
-	before := f.other.stored()
-	f.do(chromedp.MouseClickXY(at[0], at[1], chromedp.ClickCount(2))) // it is slow enough to hit the next page
+	return at
+}
+
+// doubleClick is so slow that its second half hits the response.
+func (f form) doubleClick() {
+	f.t.Helper()
+	at := f.submit()
+	if at == nil {
+		return
+	}
+	f.do(chromedp.MouseClickXY(at[0], at[1], chromedp.ClickCount(2)))
 	f.gets(`!document.querySelector('[aria-busy]')`)
-	if n := eval[string](f.tab, "sessionStorage.submits"); n != "1" || fmt.Sprint(f.other.stored()) != fmt.Sprint(before) {
+	if n := eval[string](f.tab, "sessionStorage.submits"); n != "1" {
 		f.t.Errorf("%s: a double click has submitted %s forms", f.address, n)
 	}
-	return true
+}
+
+// TestImpatientClicks submits a form that has only a button again, before the response has arrived.
+func TestImpatientClicks(t *testing.T) {
+	t.Parallel()
+	a := start(t)
+	put(t, a, "motd", "first")
+	b := open(t, a)
+	b.visit("dc1/kv/motd?do=delete")
+	b.has("the browser sends", `[1, 2].map(() => document.querySelector('main form').dispatchEvent(new SubmitEvent('submit', { bubbles: true, cancelable: true })))`, "true,false")
 }
