@@ -124,7 +124,8 @@ func TestOnlyToldClientsMove(t *testing.T) {
 					wantPool(t, b, "B", want)
 					for name, client := range map[string]*agent{"c": c, "d": d} {
 						if got := client.view.Load().Cluster; (got == "B") != (b.status(name) == messages.MemberAlive) {
-							t.Errorf("%s is in the cluster %s, and the new server lists it as %q", name, got, b.status(name))
+							t.Errorf("%s is in the cluster %s, and the new server lists it as %q\nits pool: %v\nthe server's: %v",
+								name, got, b.status(name), client.view.Load().Members, b.view.Load().Members)
 						}
 					}
 					if want == "b c" && (c.status("d") == messages.MemberAlive || d.status("c") == messages.MemberAlive) {
