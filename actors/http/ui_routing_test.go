@@ -239,6 +239,13 @@ func TestUIWeightsStayWithTheirTargets(t *testing.T) {
 	u.want(conflict, http.StatusConflict, `value="30" aria-label="Share of v2"`)
 }
 
+func TestUIEndsACanaryDespiteABrokenRoute(t *testing.T) {
+	u := newRoutingUI(t, "1", "2")
+	u.write(webIsHTTP, webSubsets, fmt.Sprintf(webSplit, 90, 10), `{"Kind": "tcp-route", "Name": "r", "Services": [{"Name": "web"}]}`)
+	page := webCanary + "?keep=v1"
+	u.want(u.post(page, u.get(page)), http.StatusSeeOther)
+}
+
 func TestUIRoutingOutsideTheMesh(t *testing.T) {
 	u := newRoutingUI(t, "1")
 	u.register("a", `"Service": {"Service": "edge", "Kind": "ingress-gateway"}`)

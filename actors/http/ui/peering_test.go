@@ -71,3 +71,20 @@ func TestSearchFindsAgentPages(t *testing.T) {
 		shows(t, get(handler(fake), "/ui/dc1/search?filter="+text).Body.String(), text, `<h2>Pages|href="/ui/dc1/agent/`+page+`"`)
 	}
 }
+
+// A token with only peering:write cannot read the exported services, but the peering names them.
+func TestDeletingAPeeringCountsHiddenExports(t *testing.T) {
+	fake := cluster("web")
+	fake.answers["/v1/peerings"] = []api.Peering{{Name: "east", State: api.PeeringStateActive, StreamStatus: api.PeeringStreamStatus{ExportedServices: []string{"db"}}}}
+	for filtered, want := range map[string]string{"true": "stops exporting 1 service.", "": "stops exporting 0 services."} {
+		h := handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/v1/internal/ui/exported-services" {
+				fake.ServeHTTP(w, r)
+				return
+			}
+			w.Header().Set("X-Consul-Results-Filtered-By-ACLs", filtered)
+			_, _ = w.Write([]byte("[]"))
+		}))
+		shows(t, get(h, "/ui/dc1/peers/east/delete").Body.String(), "the deletion", want)
+	}
+}
