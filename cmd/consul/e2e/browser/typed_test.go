@@ -51,8 +51,14 @@ func TestTypedDuringUpdate(t *testing.T) {
 	}
 	b.button()
 	b.shows("Edit conflict")
+	b.do(chromedp.Reload())
+	b.shows("Your unsaved input was restored")
+	b.do(chromedp.SendKeys(chromedp.CSS("main .note button"), "\r"))
+	b.hides("Edit conflict")
+	if got := b.value("value"); got != "theirs" {
+		t.Errorf("after discarding the input, the field has %q", got)
+	}
 
-	b.visit("dc1/kv/app/motd/edit")
 	b.do(chromedp.SendKeys(chromedp.CSS("#value"), "mine "))
 	typed = b.value("value")
 	if _, err := a.Manager().KV().Delete("app/motd", nil); err != nil {
