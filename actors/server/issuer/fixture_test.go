@@ -312,6 +312,7 @@ func (w *world) turnOn(m *machine) {
 		return
 	}
 	w.locked(func() { m.current.Publish(m.saved) })
+	m.hung.Store(false) // before the first poll, which would otherwise wait for its timeout
 	powered, cut := context.WithCancel(context.Background())
 	siblings := ask.At(w.sys, w.sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		switch msg := ctx.Message().(type) {
@@ -326,7 +327,6 @@ func (w *world) turnOn(m *machine) {
 			m.conditions.Store(msg)
 		}
 	})))
-	m.hung.Store(false)
 	m.stop = func() { cut(); w.sys.Root.Stop(siblings.PID()) }
 }
 
