@@ -65,7 +65,7 @@ func (r *pageRequest) readExports() (*peering, *api.ExportedServicesConfigEntry,
 		return nil, nil, err
 	}
 	e := &api.ExportedServicesConfigEntry{Name: exportsName}
-	if err := r.current(e, exportsPath, exportsName); err != nil && !notFound(err) {
+	if err := r.read(e, exportsPath, exportsName); err != nil && !notFound(err) {
 		return nil, nil, err
 	}
 	return p, e, nil
