@@ -32,7 +32,7 @@ linters:
         - pattern: \.SendRepeatedly$
           msg: re-arm a timer from the handler
         - pattern: \.(RequestFuture|PoisonFuture|ReenterAfter|SetReceiveTimeout)$
-          msg: see messages/ask for what is used instead
+          msg: see actors/lib/actorkit/ask for what is used instead
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -45,7 +45,7 @@ linters:
   exclusions:
     generated: lax
     rules:
-      - path: _test\.go|actors/lib/actortest/
+      - path: _test\.go|actors/lib/actorkit/actortest/
         linters: [forbidigo, funlen]
       - path: cmd/
         linters: [forbidigo]

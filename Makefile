@@ -133,7 +133,7 @@ race: ## The tests of all other packages, including the long ones, with the race
 	@$(GORACETEST) $(OVERLAP) -timeout 30m $(OTHERS) $(ARGS)
 
 race-core: ## The quick tests of the most concurrent packages, with the race detector
-	@$(GORACETEST) -short $(OVERLAP) ./supervisor ./actors/raft ./actors/gossip ./actors/lib/dispatch $(ARGS)
+	@$(GORACETEST) -short $(OVERLAP) ./supervisor ./actors/raft ./actors/gossip ./actors/lib/request/dispatch $(ARGS)
 
 fmt: ## Fail if a file is not gofmt'd
 	@files=$$(gofmt -l .) && test -z "$$files" || { echo "$$files" >&2; exit 1; }
@@ -169,7 +169,7 @@ have_revision = git rev-parse -q --verify '$(call revision,$(1))^{commit}' || \
 apidiff: ## Fail if a Go program written against the previous release would no longer compile
 	@$(call have_revision,$(FROM))
 	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $(call revision,$(FROM)) | tar -x -C "$$source" && \
-		GOGC=400 $(GOTEST) -run '^TestGoAPI$$' -count=1 . -args -previous-source "$$source"
+		GOGC=400 $(GOTEST) -run '^TestGoAPI$$' -count=1 ./cmd/conventions -args -previous-source "$$source"
 
 bin/releases/%/consul:
 	@$(call have_revision,$*)

@@ -1,35 +1,24 @@
 // Package messages defines what the actors of this agent say to each other. What
 // travels outside the process is defined in the packages below it:
 //
-//	inside the process
-//	  messages                messages between actors
-//	  messages/ask            how goroutines that are not actors send requests to actors
-//	outside the process
-//	  messages/wire           port 8300, the raft log, the HTTP API
-//	  messages/agentrpc       port 8400, the RPC of the command line
-//	  messages/trafficrpc     port 8300, the traffic figures that agents report to the leader
-//	  messages/toprpc         port 8300, the figures of `consul operator top`
-//	  messages/statusrpc      port 8300, the conditions behind `consul status`
-//	  messages/credentialrpc  port 8300, joining a secure cluster and renewing its credentials
-//	  messages/archive        snapshot files
-//	  messages/definition     services and checks, in configuration files and HTTP requests
-//	  messages/watchplan      the watches of commands and of the configuration
-//	rules
-//	  messages/mesh           which connections the service mesh allows, and the settings of its proxies
-//	messages/lib holds utilities for every layer
-//	  messages/lib/durable    changes of directories that survive a power failure
-//	  messages/lib/grpc       gRPC calls without a gRPC library
-//	  messages/lib/metric     metrics, with their meanings
-//	  messages/lib/nearest    suggestions for mistyped words
-//	  messages/lib/platform   what differs between Unix and Windows
-//	  messages/lib/redirect   the redirect policy of HTTP clients that send credentials
-//	  messages/lib/secret     credentials that logs, errors and dumps do not show
-//	  messages/lib/textfile   text files that people write, in the encodings of their editors
-//	  messages/lib/wallclock  waiting for a date, or for a while
+//	messages/wire           port 8300, the raft log, the HTTP API
+//	messages/agentrpc       port 8400, the RPC of the command line
+//	messages/trafficrpc     port 8300, the traffic figures that agents report to the leader
+//	messages/toprpc         port 8300, the figures of `consul operator top`
+//	messages/statusrpc      port 8300, the conditions behind `consul status`
+//	messages/credentialrpc  port 8300, joining a secure cluster and renewing its credentials
+//	messages/telemetry      the traffic figures of proxies
+//	messages/portclaim      the claims of services to ports and sockets
+//	messages/archive        snapshot files
+//	messages/kvexport       the files of `consul kv export`
 //
-// The package imports neither the actor framework nor any package of ours but
-// wire and secret, whose values some messages carry. So this folder alone shows everything
-// that one actor can send to another.
+// The formats share three kinds of value:
+//
+//	messages/identity       the names of services, in the catalog and in certificates
+//	messages/keyname        the keys of settings, which ignore case and underscores
+//	messages/secret         credentials that logs, errors and dumps do not show
+//
+// This directory imports neither the actor framework nor any other package of this module.
 //
 // # Files
 //

@@ -1,6 +1,6 @@
 package messages
 
-import "github.com/actor-consul/consul/messages/lib/secret"
+import "github.com/actor-consul/consul/messages/secret"
 
 // EventPrefix is what Consul puts before the name of a user event in the gossip pool.
 const EventPrefix = "consul:event:"

@@ -13,7 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/messages/wire"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // Pool names a gossip pool.

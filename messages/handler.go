@@ -5,7 +5,7 @@ import "time"
 // Watch is a watch of the configuration: a query, and the handler that runs for its result now and
 // after each change. One of Args, Script and Request is set.
 type Watch struct {
-	// Query has the parameters of the query, such as type and key, for messages/watchplan.
+	// Query has the parameters of the query, such as type and key, for actors/lib/rules/watchplan.
 	Query map[string]any
 
 	Args    []string      `secret:"args"` // a program with its arguments

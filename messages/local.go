@@ -6,9 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -225,8 +224,8 @@ type LocalView struct {
 	// Central is what config entries add to the registrations of proxies and gateways, by service ID.
 	Central map[string]*wire.ServiceConfigResponse
 
-	// Claims holds the services' claims to ports and sockets, oldest first, by proxy.Use.Key. It is empty until a proxy is registered.
-	Claims map[string][]proxy.Claim
+	// Claims holds the services' claims to ports and sockets, oldest first, by portclaim.Use.Key. It is empty until a proxy is registered.
+	Claims map[string][]portclaim.Claim
 
 	// RefusedServices and RefusedChecks say why the ACLs keep services and checks out of the catalog, by
 	// ID. The checks of a refused service are not in the catalog either.
@@ -246,7 +245,7 @@ func (v *LocalView) Service(id string) *wire.NodeService {
 		return registered
 	}
 	s := *registered
-	mesh.Complete(&s.Proxy, config)
+	wire.CompleteProxy(&s.Proxy, config)
 	return &s
 }
 

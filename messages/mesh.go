@@ -1,12 +1,9 @@
 package messages
 
 import (
-	"context"
 	"errors"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -15,49 +12,6 @@ var ErrNoProxy = errors.New("service must be a sidecar proxy or gateway") // Con
 
 // ErrTooManyProxies is returned if a proxy must get its configuration from another server.
 var ErrTooManyProxies = errors.New("this server has too many xDS streams open, please try another") // Consul's text
-
-// WatchProxy subscribes to a proxy's config snapshot and its updates.
-//
-//	From:  grpc
-//	To:    mesh
-//	Reply: ProxyUpdate, with each call of Deliver
-type WatchProxy struct {
-	Until context.Context // cancels the subscription; one update may still be in flight
-
-	ID   string // the proxy's service ID
-	Node string // its node in the catalog; "" if it is, or will be, registered with this agent
-	// Service defines an unregistered proxy. ID and Node are then empty.
-	Service *wire.NodeService
-	// Token is the ACL token used to build the snapshot. A proxy that is registered with this agent uses its registration's token instead,
-	// unless that token has been deleted.
-	Token secret.Text
-
-	// Stream is the xDS stream's status, for operators. Optional.
-	Stream *Published[ProxyStream]
-	// BuiltIn replaces Stream for a built-in proxy. Optional.
-	BuiltIn *Published[ProxyStream]
-
-	// Deliver must not block. It may be called from different goroutines, but never concurrently.
-	Deliver func(ProxyUpdate)
-
-	// Provisional is true while the token is not known to have service:write for the proxy. Such a stream does not count towards the
-	// server's share of the proxies.
-	Provisional bool
-}
-
-// ProxyUpdate is a proxy's latest state.
-type ProxyUpdate struct {
-	// Snapshot is nil while data that the proxy needs to start is missing.
-	Snapshot *proxy.Snapshot
-	// Unknown lists what the snapshot lacks and why, for operators. A later update may fill it in.
-	Unknown []string
-	// Denied is the error for a permission that the token lacks, if that is among the reasons in Unknown.
-	Denied string
-	// Partial is true if the snapshot may be incomplete. The proxy then keeps any other clusters that it has.
-	Partial bool
-	// Err is the reason why the subscription has ended. The requester must subscribe again.
-	Err error
-}
 
 // ListProxies asks for the proxies that get their configuration from this agent.
 //

@@ -3,7 +3,7 @@ package messages
 import (
 	"fmt"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // These structs are part of supervisor.Config, so their secret fields keep their plain types and have the tag secret.

@@ -1,7 +1,7 @@
 package messages
 
 import (
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // RecordTraffic carries the traffic that a connected proxy has measured since its previous report. The sender has authorized the

@@ -3,7 +3,7 @@ package messages
 import (
 	"fmt"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // TokenUse is what this agent uses one of its own ACL tokens for. The values are the names

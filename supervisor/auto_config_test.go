@@ -20,11 +20,11 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
-	"github.com/actor-consul/consul/actors/lib/agentca/catest"
-	"github.com/actor-consul/consul/actors/lib/authmethod"
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/rules/authmethod"
 	"github.com/actor-consul/consul/messages"
-	credential "github.com/actor-consul/consul/messages/lib/secret"
+	credential "github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

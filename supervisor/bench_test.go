@@ -6,8 +6,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 )
 
 // BenchmarkDispatchers measures a request to an actor with a guard, on the framework's

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/server/leader"
 	"github.com/actor-consul/consul/messages/statusrpc"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	httpactor "github.com/actor-consul/consul/actors/http"
-	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 )

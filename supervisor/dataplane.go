@@ -12,9 +12,9 @@ import (
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/connect/dataplane"
 	"github.com/actor-consul/consul/actors/connect/dataplane/tracing"
-	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // ProxyConfig configures a process that runs built-in mesh proxies.

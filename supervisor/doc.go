@@ -61,7 +61,7 @@
 // # Stopping
 //
 // The actors are stopped one after the other, each with a time limit. An actor has stopped
-// when its background work (actors/lib/work) has also ended. One that exceeds the limit
+// when its background work (actors/lib/actorkit/work) has also ended. One that exceeds the limit
 // is left behind and named in the final error. The order is decided by pure code
 // (state.go). Each step is an Event, which the log and the tests use.
 package supervisor

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/http-api.md again; review the difference")

@@ -16,12 +16,12 @@ import (
 	"go.uber.org/zap"
 
 	httpactor "github.com/actor-consul/consul/actors/http"
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/serverrpc"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

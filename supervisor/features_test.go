@@ -8,13 +8,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
 // TestFeaturesAreListed finds a missing entry before dispatch.Feature panics.
 func TestFeaturesAreListed(t *testing.T) {
-	files, err := filepath.Glob("../actors/lib/operations/*.go")
+	files, err := filepath.Glob("../actors/lib/request/operations/*.go")
 	agenttest.Check(t, err)
 	var used []string
 	for _, file := range files {

@@ -11,10 +11,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/leave"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/tick"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
+	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/catalog"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 const handOverTimeout = 10 * time.Second

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/actors/http"
-	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/request/memory"
 	"github.com/actor-consul/consul/actors/serverrpc"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 )

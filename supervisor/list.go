@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/msgtrace"
+	"github.com/actor-consul/consul/actors/lib/actorkit/msgtrace"
 	"github.com/actor-consul/consul/messages"
 )
 

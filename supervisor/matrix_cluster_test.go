@@ -23,10 +23,10 @@ import (
 	"github.com/hashicorp/go-metrics"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

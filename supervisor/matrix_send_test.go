@@ -34,12 +34,12 @@ import (
 
 	grpcactor "github.com/actor-consul/consul/actors/connect/grpc"
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyreport"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/report"
 	"github.com/actor-consul/consul/actors/serverrpc"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages/agentrpc"
-	"github.com/actor-consul/consul/messages/mesh/envoyreport"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/report"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

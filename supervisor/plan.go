@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/leave"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // leavePlan is how an agent leaves: the steps in their order, each with its owner and its

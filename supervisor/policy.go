@@ -3,7 +3,7 @@ package supervisor
 import (
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 )
 
 // restartPolicy decides whether an actor that failed is restarted, and after which wait.

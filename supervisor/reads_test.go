@@ -13,7 +13,7 @@ import (
 	hcli "github.com/hashicorp/cli"
 	"github.com/miekg/dns"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )

@@ -14,13 +14,13 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/leave"
-	"github.com/actor-consul/consul/actors/lib/logfield"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/msgtrace"
-	"github.com/actor-consul/consul/actors/lib/work"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/msgtrace"
+	"github.com/actor-consul/consul/actors/lib/actorkit/work"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 

@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/actortest/sequence"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest/sequence"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 // withFollowerDown runs a test for each follower, after it has been down for so long that the library would pause replication for ten seconds.

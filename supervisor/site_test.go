@@ -21,10 +21,10 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 // TestMain fails if goroutines are left after the tests. Two kinds may run for a few

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/agent/router"
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/messages"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 )
 

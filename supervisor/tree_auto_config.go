@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/agent/certs"
-	"github.com/actor-consul/consul/actors/lib/authmethod"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
+	"github.com/actor-consul/consul/actors/lib/rules/authmethod"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/agent/inherit"
 	"github.com/actor-consul/consul/actors/gossip"
-	"github.com/actor-consul/consul/actors/lib/defaults"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -13,9 +13,9 @@ import (
 	"github.com/actor-consul/consul/actors/connect/mesh"
 	"github.com/actor-consul/consul/actors/connect/peering"
 	"github.com/actor-consul/consul/actors/connect/telemetry"
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

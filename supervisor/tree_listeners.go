@@ -21,13 +21,13 @@ import (
 	"github.com/actor-consul/consul/actors/health"
 	"github.com/actor-consul/consul/actors/http"
 	"github.com/actor-consul/consul/actors/leave"
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/rpc"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -4,9 +4,9 @@ import (
 	"sync/atomic"
 	"unicode/utf8"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

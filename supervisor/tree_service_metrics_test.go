@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 )
 
 func TestServicePointsAreBounded(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/actor-consul/consul/actors/agent/status"
 	"github.com/actor-consul/consul/actors/connect/peering"
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/enroll"
-	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"

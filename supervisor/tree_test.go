@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/messages"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/actor-consul/consul/actors/lib/work"
+	"github.com/actor-consul/consul/actors/lib/actorkit/work"
 )
 
 // writer returns an actor whose instances each start one write, with these durations. A write's end is recorded among the events.

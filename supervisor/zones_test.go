@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/actortest/sequence"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest/sequence"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -1,7 +1,7 @@
 package catalog
 
 import (
-	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

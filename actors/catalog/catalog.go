@@ -14,7 +14,7 @@
 // state is ever served. The state does not survive a restart by itself: raft restores it
 // from its snapshot and log.
 //
-// The package does not decide what may enter the log; actors/lib/endpoint does that.
+// The package does not decide what may enter the log; actors/lib/request/endpoint does that.
 // The rules of the tables are in actors/lib/state.
 package catalog
 
@@ -24,10 +24,10 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 // Name is the name the actor is spawned under.

@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/state"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 )
 
 // gap records that the state lacks an entry. Replaying the log finds a gap again, but a snapshot hides it, so it is stored in a file

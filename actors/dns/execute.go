@@ -10,8 +10,8 @@ import (
 	"github.com/miekg/dns"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/fair"
-	"github.com/actor-consul/consul/actors/lib/lastgood"
+	"github.com/actor-consul/consul/actors/lib/request/fair"
+	"github.com/actor-consul/consul/actors/lib/request/lastgood"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -10,10 +10,10 @@ import (
 	"github.com/miekg/dns"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/panics"
-	"github.com/actor-consul/consul/actors/lib/throttle"
-	"github.com/actor-consul/consul/messages/lib/metric"
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 )
 
 // maxPendingAnswers is the number of answers that can wait until the goroutine that reads

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 )
 
 // networksRefresh is how long the list of this machine's networks is used before it is

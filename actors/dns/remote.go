@@ -11,9 +11,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/fair"
-	"github.com/actor-consul/consul/actors/lib/limits"
-	"github.com/actor-consul/consul/actors/lib/panics"
+	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
+	"github.com/actor-consul/consul/actors/lib/request/fair"
+	"github.com/actor-consul/consul/actors/lib/request/limits"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

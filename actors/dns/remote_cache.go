@@ -3,8 +3,8 @@ package dns
 import (
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/lastgood"
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/request/lastgood"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

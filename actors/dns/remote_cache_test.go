@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/actor-consul/consul/actors/lib/lastgood"
+	"github.com/actor-consul/consul/actors/lib/request/lastgood"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

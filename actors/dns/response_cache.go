@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/go-memdb"
 	"github.com/miekg/dns"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 )
 
 // dependencies record what a response was made from, while it is being made.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/omitted"
+	"github.com/actor-consul/consul/actors/lib/state/omitted"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // defaultRecursorTimeout is used if recursor_timeout is not set.

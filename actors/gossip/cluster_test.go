@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 // serverOn returns the configuration of a server with a cluster ID, which may be empty.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/actor-consul/consul/messages/lib/durable"
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // keyring has the keys of the pool.

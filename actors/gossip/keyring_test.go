@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 func TestKeyRotation(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/memberlist"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 var lifeguard = flag.Bool("lifeguard", false, "run all experiments of TestLifeguard")

@@ -18,12 +18,12 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/listener"
-	"github.com/actor-consul/consul/actors/lib/tick"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
+	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/durable"
-	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // openOptions says how an instance of the actor opens the pool.

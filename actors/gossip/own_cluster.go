@@ -10,9 +10,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 // Every agent advertises its cluster's ID, and a pool rejects the members of other clusters. A server has the ID from Raft. A client

@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 // A leave makes Serf discard its saved peers, which keeps a retired agent out of the pool. A server that is only interrupted saves them in

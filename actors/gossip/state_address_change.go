@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 	"github.com/actor-consul/consul/messages"
 )
 

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // maxNameLen is Serf's limit for the name of a node, in bytes.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 )
 
 const (

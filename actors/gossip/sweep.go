@@ -10,9 +10,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // When many members die together, memberlist takes its failed probes for its own fault, and probes up to eight times less often. A

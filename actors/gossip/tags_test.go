@@ -6,8 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/healthtag"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/rules/healthtag"
 	"github.com/actor-consul/consul/messages"
 )
 

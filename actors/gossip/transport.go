@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/actor-consul/consul/actors/lib/outbound"
+	"github.com/actor-consul/consul/actors/lib/util/outbound"
 )
 
 // transport is memberlist's transport with a limit on streams. It can also refuse all

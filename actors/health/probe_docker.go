@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/definition"
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

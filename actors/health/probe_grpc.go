@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/grpc"
+	"github.com/actor-consul/consul/actors/lib/util/grpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
-	"github.com/actor-consul/consul/messages/lib/redirect"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
+	"github.com/actor-consul/consul/actors/lib/util/redirect"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

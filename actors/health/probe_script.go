@@ -9,7 +9,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/grpc"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
-	"github.com/actor-consul/consul/messages/lib/grpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"context"
 	"os/exec"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 )
 
 // processGroup is a program with the processes that it starts.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/backoff"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/actor-consul/consul/actors/lib/defaults"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )

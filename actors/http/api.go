@@ -18,14 +18,14 @@ import (
 
 	"github.com/actor-consul/consul/actors/http/promtraffic"
 	"github.com/actor-consul/consul/actors/http/transport"
-	"github.com/actor-consul/consul/actors/lib/fair"
-	"github.com/actor-consul/consul/actors/lib/healthstream"
-	"github.com/actor-consul/consul/actors/lib/limits"
-	"github.com/actor-consul/consul/actors/lib/listener"
-	"github.com/actor-consul/consul/actors/lib/panics"
-	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
+	"github.com/actor-consul/consul/actors/lib/request/fair"
+	"github.com/actor-consul/consul/actors/lib/request/healthstream"
+	"github.com/actor-consul/consul/actors/lib/request/limits"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
 // api is the http.Handler of the listener. Each instance of the actor has its own. The goroutines

@@ -3,7 +3,7 @@ package http
 import (
 	"net/http"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 )
 
 // whileAuthorized wraps a streamed response so that it fails at the first write after the client has lost the permission.

@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -12,11 +12,11 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/actor-consul/consul/actors/agent/certs"
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/connectca"
-	"github.com/actor-consul/consul/actors/lib/defaults"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/querycache"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/querycache"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	consul "github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/lib/keyname"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

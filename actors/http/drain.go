@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/http/transport"
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 )
 
 // finishDrain waits until the requests in flight are answered or the budget is used up, and

@@ -6,10 +6,10 @@ import (
 
 	consul "github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/defaults"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

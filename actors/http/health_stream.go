@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/healthstream"
-	"github.com/actor-consul/consul/actors/lib/limits"
+	"github.com/actor-consul/consul/actors/lib/request/healthstream"
+	"github.com/actor-consul/consul/actors/lib/request/limits"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -19,7 +19,7 @@
 // reconfigured settings stay in force.
 //
 // The listener decides nothing about the cluster and keeps no data. It does not know which
-// server answers a request: actors/lib/dispatch chooses it.
+// server answers a request: actors/lib/request/dispatch chooses it.
 package http
 
 import (
@@ -29,9 +29,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/http/transport"
-	"github.com/actor-consul/consul/actors/lib/listener"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/work"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/work"
 	"github.com/actor-consul/consul/messages"
 )
 

@@ -7,8 +7,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // index answers a user who opens the address in a browser.

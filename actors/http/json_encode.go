@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"reflect"
 
-	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/request/memory"
 )
 
 // encodeJSON encodes an answer. A large one takes its memory from the Account of ctx, and ends with ctx.

@@ -3,7 +3,7 @@ package http
 import (
 	"net/http"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -14,8 +14,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // The metrics proxy passes reads on to a server for metrics, such as Prometheus, which web interfaces cannot reach themselves:

@@ -3,9 +3,9 @@ package http
 import (
 	"cmp"
 
-	"github.com/actor-consul/consul/actors/lib/logfield"
-	"github.com/actor-consul/consul/actors/lib/throttle"
-	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

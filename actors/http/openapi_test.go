@@ -16,7 +16,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/http/openapi"
 	"github.com/actor-consul/consul/actors/http/openapi/openapitest"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -1,7 +1,7 @@
 package http
 
 import (
-	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

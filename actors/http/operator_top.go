@@ -3,7 +3,7 @@ package http
 import (
 	"net/http"
 
-	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/messages/toprpc"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/http/transport"
-	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/request/fair"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -4,16 +4,16 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // Every route checks the rights of the client's token. There are three ways:
 //
-//   - An endpoint of actors/lib/endpoint checks them itself.
+//   - An endpoint of actors/lib/request/endpoint checks them itself.
 //   - A route that asks an actor, or reads the view that an actor publishes, names the required
 //     right with needing, in the table in routes.go.
 //   - A handler calls may or rights if the required right depends on the body, or on each item of

@@ -6,9 +6,9 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/defaults"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 )
 
 func TestFind(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/serf/coordinate"
 
+	"github.com/actor-consul/consul/actors/lib/mesh"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh"
 )
 
 // self is the answer of /v1/agent/self.

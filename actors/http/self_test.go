@@ -3,7 +3,7 @@ package http
 import (
 	"testing"
 
-	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/actors/lib/mesh"
 )
 
 func TestProxyPorts(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/unknownfield"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/rules/unknownfield"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

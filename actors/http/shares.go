@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/request/fair"
 )
 
 // urgentPaths lists the path prefixes of session renewals, health updates, and what an operator needs during an overload.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/messages/lib/identity/identitytest"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/messages/identity/identitytest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -10,11 +10,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
-	"github.com/actor-consul/consul/actors/lib/unknownfield"
-	"github.com/actor-consul/consul/messages/definition"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
+	"github.com/actor-consul/consul/actors/lib/rules/unknownfield"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

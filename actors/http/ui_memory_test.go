@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/request/memory"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/unknownfield"
+	"github.com/actor-consul/consul/actors/lib/rules/unknownfield"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

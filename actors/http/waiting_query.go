@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/http/transport"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // maxAppendBytes is how many bytes of entries a message to a follower has, unless a single entry is larger. The follower has

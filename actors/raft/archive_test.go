@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/archive"
 )

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 )
 
 // consulLog is the file in which Consul stores its log by default.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/actor-consul/consul/actors/lib/serverid"
+	"github.com/actor-consul/consul/actors/lib/rules/serverid"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
 // The library's timeouts cannot be shorter than its lease, which is fixed at the start and must outlast a stall. So a follower turns

@@ -19,7 +19,7 @@ func systemFiles() types.VFS {
 }
 
 // unsyncedDirs is the file system of raft-wal without the syncs of directories, which are errors
-// on Windows (see messages/lib/durable).
+// on Windows (see actors/lib/util/durable).
 type unsyncedDirs struct{ types.VFS }
 
 // Create implements types.VFS.

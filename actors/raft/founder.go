@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 // Bootstrap mode often stays in the first server's configuration. When that server loses its disk, it must not replace its cluster

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 )
 
 // lastSeenFile is the file in the data directory that says when this server was last running. Consul

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/messages"
 )
 

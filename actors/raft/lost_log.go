@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/actor-consul/consul/actors/lib/serverid"
+	"github.com/actor-consul/consul/actors/lib/rules/serverid"
 )
 
 // A configured node ID outlives the disk, so a server with an empty log may have acknowledged entries that it no longer has. Its vote

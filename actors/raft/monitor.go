@@ -10,10 +10,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/logfield"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

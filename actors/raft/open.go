@@ -16,8 +16,8 @@ import (
 	"github.com/hashicorp/raft-wal/metadb"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/lib/durable"
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 )
 
 const (

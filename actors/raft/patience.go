@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 )
 
 // The library limits the time for a whole message, which a slow link may exceed, and sets no limit where it receives one.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/serverid"
+	"github.com/actor-consul/consul/actors/lib/rules/serverid"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 )
 
 const (

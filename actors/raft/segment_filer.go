@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft-wal/segment"
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 )
 
 // segmentFiler opens the segment files for raft-wal and works around three of its

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // listedGrace is how long a recovery waits for a listed server without a known log. Operators start servers one by one. Also, Consul and

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
 // firstByte is the first byte of a connection to port 8300 that is for raft.

@@ -11,10 +11,10 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/archive"
-	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 // undoDir is the directory in the data directory for the states that restores have replaced.

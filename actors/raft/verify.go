@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/raft-wal/verifier"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

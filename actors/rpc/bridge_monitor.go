@@ -8,11 +8,11 @@ import (
 
 	"go.uber.org/zap/zapcore"
 
-	"github.com/actor-consul/consul/actors/lib/msgtrace"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/msgtrace"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
-	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

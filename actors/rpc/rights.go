@@ -3,7 +3,7 @@ package rpc
 import (
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 )
 
 // Requests and answers as Consul's encoder writes them. Clients before 0.6 send no token in the

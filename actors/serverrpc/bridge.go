@@ -10,13 +10,13 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/fair"
-	"github.com/actor-consul/consul/actors/lib/limits"
-	"github.com/actor-consul/consul/actors/lib/listener"
-	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/request/fair"
+	"github.com/actor-consul/consul/actors/lib/request/limits"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

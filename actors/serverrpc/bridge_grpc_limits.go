@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/fair"
+	"github.com/actor-consul/consul/actors/lib/request/fair"
 )
 
 const (

@@ -19,14 +19,14 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

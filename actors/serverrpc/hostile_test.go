@@ -17,14 +17,14 @@ import (
 	"github.com/hashicorp/consul/api"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/fair"
-	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/fair"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 )
 

@@ -3,8 +3,8 @@ package serverrpc
 import (
 	"fmt"
 
-	"github.com/actor-consul/consul/actors/lib/memory"
-	"github.com/actor-consul/consul/actors/lib/querycache"
+	"github.com/actor-consul/consul/actors/lib/request/memory"
+	"github.com/actor-consul/consul/actors/lib/request/querycache"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 )
 
 // connCounts counts the open connections of each client, by IP address.

@@ -17,11 +17,11 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/querycache"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/querycache"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/actors/serverrpc/subscribe"
 	"github.com/actor-consul/consul/messages/wire"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/actors/serverrpc/subscribe"
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/lib/identity/identitytest"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/identity/identitytest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/child"
+	"github.com/actor-consul/consul/actors/lib/util/child"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/command/acl"
 	"github.com/actor-consul/consul/cmd/consul/command/agent"

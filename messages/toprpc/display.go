@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 )
 
 // Sources lists the agents whose requests are included.

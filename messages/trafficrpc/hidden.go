@@ -1,8 +1,8 @@
 package trafficrpc
 
 import (
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // Traffic is the response of GET /v1/connect/traffic.

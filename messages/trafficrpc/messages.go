@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // StoreReport adds an agent's report to the leader's figures.

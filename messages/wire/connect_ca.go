@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // CAOp is an operation on the state of the certificate authority.

@@ -24,6 +24,6 @@
 //	json.go        the variants of JSON that clients send
 //	validate.go    rules for values that apply everywhere
 //
-// The package decodes any message with the right types; actors/lib/endpoint checks what a
+// The package decodes any message with the right types; actors/lib/request/endpoint checks what a
 // request must contain.
 package wire

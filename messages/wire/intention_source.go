@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 var errPeerHere = errors.New("cannot specify a peer here") // Consul's text

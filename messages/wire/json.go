@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/keyname"
+	"github.com/actor-consul/consul/messages/keyname"
 )
 
 // MarshalJSON implements json.Marshaler. It writes durations as text and puts them

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // Log entries and snapshot records of peerings and resources contain protobuf, not msgpack.

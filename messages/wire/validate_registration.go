@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // This file holds the rules for every service and check that is written to the catalog of this cluster, whether

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
 )
 
 // field is a leaf of one of the client's types.

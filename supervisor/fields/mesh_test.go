@@ -26,20 +26,20 @@ import (
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
 	"github.com/actor-consul/consul/actors/connect/mesh"
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
-	"github.com/actor-consul/consul/actors/lib/querycache"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/querycache"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/actors/lib/watch"
 	bootstrap "github.com/actor-consul/consul/cmd/consul/envoy"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/definition"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -129,7 +129,7 @@ func (w *meshWorld) watchProxies() {
 		if s.Kind != "" && w.proxies[id] == nil {
 			p := &watchedProxy{builder: envoy.Builder{EnvoyVersion: "1.40.0", SystemRoots: someRoots}}
 			w.proxies[id] = p
-			w.mesh.Tell(&messages.WatchProxy{Until: w.t.Context(), ID: id, Deliver: func(u messages.ProxyUpdate) { p.latest.Store(withoutRenewals(u.Snapshot)) }})
+			w.mesh.Tell(&proxy.WatchProxy{Until: w.t.Context(), ID: id, Deliver: func(u proxy.Update) { p.latest.Store(withoutRenewals(u.Snapshot)) }})
 		}
 	}
 }

@@ -22,9 +22,9 @@ import (
 
 	builtin "github.com/actor-consul/consul/actors/connect/dataplane"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 const sidecarOfA = "web-sidecar-proxy"

@@ -26,8 +26,8 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoytype"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
-	"github.com/actor-consul/consul/messages/mesh/envoytype"
 )
 
 // validator passes xDS resources to `envoy --mode validate`, which builds them as a running Envoy does, but opens no socket. One run

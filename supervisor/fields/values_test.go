@@ -158,7 +158,7 @@ func (r *valuesRun) varyFields(w *meshWorld, e *example, fields []field) {
 
 // varyVariables tries every header variable in an http-route, which allows more variables than a service-router.
 func (r *valuesRun) varyVariables(w *meshWorld, route *example) {
-	source, err := os.ReadFile("../../messages/mesh/headervalue/variables.go")
+	source, err := os.ReadFile("../../actors/lib/mesh/headervalue/variables.go")
 	r.must(err)
 	names := regexp.MustCompile(`\b[A-Z][A-Z0-9_]{2,}\b`).FindAllString(string(source), -1)
 	slices.Sort(names)

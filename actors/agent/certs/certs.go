@@ -26,7 +26,7 @@
 // issue one for the agent, and renews it (auto.go). Until there is one, the agent connects to
 // no server for anything else.
 //
-// The package signs no certificates; actors/lib/agentca does that for agents, and the leader
+// The package signs no certificates; actors/lib/pki/agentca does that for agents, and the leader
 // for services. state.go decides whether
 // certificates, keys and settings fit together, and keychain.go whether a peer is a
 // server.
@@ -42,12 +42,12 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/tick"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
+	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

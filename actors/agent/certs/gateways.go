@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
 	"github.com/actor-consul/consul/messages"
 )
 

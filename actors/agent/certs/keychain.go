@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -16,15 +16,15 @@ import (
 	"github.com/hashicorp/go-metrics"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/actors/lib/agentca/catest"
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/credentialrpc"
-	"github.com/actor-consul/consul/messages/lib/metric"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // maxFiles is the largest accepted number of files in a directory.

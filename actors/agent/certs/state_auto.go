@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

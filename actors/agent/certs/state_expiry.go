@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
 )
 
 // implyHostname keeps a client agent's certificate from passing as a server's if verify_server_hostname is not set. Its holder could

@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 const serverName = "server.dc1.consul"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/go-metrics"
 
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 )
 
 // gaugeCounter counts the gauge values that it receives.

@@ -21,11 +21,11 @@ import (
 	"github.com/hashicorp/consul/api/watch"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/child"
+	"github.com/actor-consul/consul/actors/lib/rules/watchplan"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/child"
+	"github.com/actor-consul/consul/actors/lib/util/redirect"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/backoff"
-	"github.com/actor-consul/consul/messages/lib/redirect"
-	"github.com/actor-consul/consul/messages/watchplan"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

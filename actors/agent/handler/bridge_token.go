@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/consul/api/watch"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/lib/textfile"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
-	"github.com/actor-consul/consul/messages/watchplan"
+	"github.com/actor-consul/consul/actors/lib/rules/watchplan"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
 // tokenInterval is how often a watch without its token reads the file. A wait becomes an error after tokenAttempts.

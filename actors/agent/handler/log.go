@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // setting returns the watch's place in the configuration, which distinguishes watches that differ only in their secrets.

@@ -8,11 +8,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/logfield"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/tick"
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
+	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 

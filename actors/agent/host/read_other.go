@@ -7,7 +7,7 @@ import (
 	"math"
 	"runtime"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 )
 
 // read returns an error, because it is only implemented for Linux.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 )
 
 // sample has the values of one moment. A part that could not be read is nil, or 0.

@@ -1,7 +1,7 @@
 package host
 
 import (
-	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 

@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/actor-consul/consul/actors/lib/defaults"
-	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 )
 
 // fileName is the file in the data directory that holds the servers' last known policies.

@@ -3,7 +3,7 @@ package inherit
 import (
 	"fmt"
 
-	"github.com/actor-consul/consul/actors/lib/defaults"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages"
 )
 

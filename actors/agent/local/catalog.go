@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -7,12 +7,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/logfield"
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -60,7 +59,7 @@ func (a *localActor) followCentral(ctx actor.Context, id string) {
 		a.state.setCentral(id, nil)
 		return
 	}
-	next := &centralWatch{id: id, token: svc.token, args: mesh.SettingsRequest(svc.def)}
+	next := &centralWatch{id: id, token: svc.token, args: wire.SettingsRequest(svc.def)}
 	next.args.Datacenter = a.state.node.Datacenter
 	if w != nil && w.token == next.token && reflect.DeepEqual(w.args, next.args) {
 		return

@@ -13,10 +13,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/definition"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -111,7 +111,7 @@ func TestClaimDoesNotCopyItsQueue(t *testing.T) {
 	allocations := func(services int) float64 {
 		c := newClaims()
 		claim := func(id string, fromConfig bool) {
-			c.replace(id, []proxy.Claim{{Use: proxy.Use{Role: proxy.Advertises, Port: 80}, ID: id, Service: id, FromConfig: fromConfig}})
+			c.replace(id, []portclaim.Claim{{Use: portclaim.Use{Role: portclaim.Advertises, Port: 80}, ID: id, Service: id, FromConfig: fromConfig}})
 		}
 		for i := range services {
 			claim(strconv.Itoa(i), false)
@@ -162,7 +162,7 @@ func TestSharedTokenOutlastsRotation(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		of := map[string]proxy.Claim{}
+		of := map[string]portclaim.Claim{}
 		for _, c := range s.view().Claims["9191"] {
 			of[c.Service] = c
 		}

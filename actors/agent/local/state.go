@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/definition"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -540,7 +540,7 @@ func (s *state) view() *messages.LocalView {
 		return checks, checks != nil
 	})
 	if s.hadProxy {
-		v.Claims = s.claims.view.next(func(key string) ([]proxy.Claim, bool) {
+		v.Claims = s.claims.view.next(func(key string) ([]portclaim.Claim, bool) {
 			order := s.claims.order(key)
 			return order, len(order) > 0
 		})

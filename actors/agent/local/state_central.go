@@ -1,9 +1,6 @@
 package local
 
-import (
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/wire"
-)
+import "github.com/actor-consul/consul/messages/wire"
 
 // resolve takes over what config entries add to a service; nil: they cannot be read. It reports whether the catalog may need a write.
 func (s *state) resolve(id string, config *wire.ServiceConfigResponse) (differs bool) {
@@ -21,7 +18,7 @@ func (s *state) forCatalog(svc *service) *wire.NodeService {
 		return svc.def
 	}
 	completed := *svc.def
-	mesh.Complete(&completed.Proxy, config)
+	wire.CompleteProxy(&completed.Proxy, config)
 	// Settings such as limits are structs here and maps in the catalog. Only the form of the log can be compared with it.
 	entry, err := wire.Encode(wire.RegisterRequestType, &completed.Proxy)
 	completed.Proxy = wire.ConnectProxyConfig{}

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -15,12 +15,12 @@ import (
 // registrations cannot restore it: the port is contested, a config entry adds a claim, or the agent may have assigned the port to a
 // sidecar in a configuration file.
 type claims struct {
-	queues  map[string][]*holders // by proxy.Use.Key, oldest first
+	queues  map[string][]*holders // by portclaim.Use.Key, oldest first
 	holders map[place]*holders
 	places  map[string][]place // by service ID; the slices are immutable
-	view    viewMap[[]proxy.Claim]
+	view    viewMap[[]portclaim.Claim]
 	// orders caches the results of order. Views share these slices, which only gain claims at the end and lose them at the front.
-	orders map[string][]proxy.Claim
+	orders map[string][]portclaim.Claim
 
 	sidecarPorts portRange
 
@@ -30,12 +30,12 @@ type claims struct {
 
 // place is a service's position in the queue for an address. It lasts as long as any of the service's instances has that use.
 type place struct {
-	proxy.Use
+	portclaim.Use
 	service string
 }
 
 // holders are the claims in one place: one for each instance, oldest first. There is at least one.
-type holders struct{ claims []proxy.Claim }
+type holders struct{ claims []portclaim.Claim }
 
 // indexOf returns the index of an instance's claim, or -1.
 func (h *holders) indexOf(id string) int {
@@ -50,7 +50,7 @@ func (h *holders) indexOf(id string) int {
 func newClaims() claims {
 	return claims{
 		queues: map[string][]*holders{}, holders: map[place]*holders{}, places: map[string][]place{},
-		saved: map[string]bool{}, unsaved: map[string]bool{}, orders: map[string][]proxy.Claim{},
+		saved: map[string]bool{}, unsaved: map[string]bool{}, orders: map[string][]portclaim.Claim{},
 	}
 }
 
@@ -69,9 +69,9 @@ func (c *claims) clone() claims {
 }
 
 // order returns the claims with a key, oldest first.
-func (c *claims) order(key string) []proxy.Claim {
+func (c *claims) order(key string) []portclaim.Claim {
 	if queue := c.queues[key]; c.orders[key] == nil && len(queue) > 0 {
-		order := make([]proxy.Claim, 0, len(queue))
+		order := make([]portclaim.Claim, 0, len(queue))
 		for _, h := range queue {
 			order = append(order, h.claims...)
 		}
@@ -81,7 +81,7 @@ func (c *claims) order(key string) []proxy.Claim {
 }
 
 // restore applies a persisted order. It must precede the registrations.
-func (c *claims) restore(key string, order []proxy.Claim) {
+func (c *claims) restore(key string, order []portclaim.Claim) {
 	for _, one := range order {
 		if at := (place{one.Use, one.Service}); !one.Vacant {
 			c.hold(at, one)
@@ -93,7 +93,7 @@ func (c *claims) restore(key string, order []proxy.Claim) {
 }
 
 // replace sets the claims of an instance.
-func (c *claims) replace(id string, all []proxy.Claim) {
+func (c *claims) replace(id string, all []portclaim.Claim) {
 	var places []place
 	kept := map[place]bool{}
 	for _, one := range all {
@@ -114,13 +114,13 @@ func (c *claims) replace(id string, all []proxy.Claim) {
 }
 
 // hold adds or updates a claim. A new place comes last in its queue.
-func (c *claims) hold(at place, one proxy.Claim) {
+func (c *claims) hold(at place, one portclaim.Claim) {
 	key, h := at.Key(), c.holders[at]
 	if h == nil {
 		h = new(holders)
 		c.holders[at], c.queues[key] = h, append(c.queues[key], h)
 	}
-	var order []proxy.Claim
+	var order []portclaim.Claim
 	switch i := h.indexOf(one.ID); {
 	case i < 0:
 		h.claims = append(h.claims, one)
@@ -141,11 +141,11 @@ func (c *claims) release(at place, id string) {
 	if h == nil { // a file has listed the claim twice
 		return
 	}
-	var order []proxy.Claim
+	var order []portclaim.Claim
 	if c.queues[key][0] == h && h.claims[0].ID == id && c.orders[key] != nil {
 		order = c.orders[key][1:]
 	}
-	h.claims = slices.DeleteFunc(h.claims, func(one proxy.Claim) bool { return one.ID == id })
+	h.claims = slices.DeleteFunc(h.claims, func(one portclaim.Claim) bool { return one.ID == id })
 	if len(h.claims) == 0 {
 		delete(c.holders, at)
 		c.queues[key] = slices.DeleteFunc(c.queues[key], func(other *holders) bool { return other == h })
@@ -157,7 +157,7 @@ func (c *claims) release(at place, id string) {
 }
 
 // changed records a change of a key. order is its new order, or empty if that has to be rebuilt.
-func (c *claims) changed(key string, order []proxy.Claim) {
+func (c *claims) changed(key string, order []portclaim.Claim) {
 	c.orders[key] = order
 	if len(order) == 0 {
 		delete(c.orders, key)
@@ -168,7 +168,7 @@ func (c *claims) changed(key string, order []proxy.Claim) {
 
 // withEarlierToken completes a claim from its predecessor: the instance's previous claim, or else the claim of the service's latest
 // instance. Services change their tokens one at a time, so a token that a different service also used at the address still counts.
-func (c *claims) withEarlierToken(at place, one proxy.Claim) proxy.Claim {
+func (c *claims) withEarlierToken(at place, one portclaim.Claim) portclaim.Claim {
 	h := c.holders[at]
 	if h == nil {
 		return one
@@ -188,7 +188,7 @@ func (c *claims) withEarlierToken(at place, one proxy.Claim) proxy.Claim {
 	return one
 }
 
-// fingerprint returns the value of proxy.Claim.Token for a token's secret.
+// fingerprint returns the value of portclaim.Claim.Token for a token's secret.
 func fingerprint(token string) string {
 	sum := sha256.Sum256([]byte(token))
 	return hex.EncodeToString(sum[:16])
@@ -200,7 +200,7 @@ func (c *claims) needsFile(key string) bool {
 	for _, h := range queue {
 		for i := range h.claims {
 			one := &h.claims[i]
-			if one.FromEntry || contested && one.Role != proxy.Advertises || configuresPort(*one) && c.sidecarPorts.has(one.Port) {
+			if one.FromEntry || contested && one.Role != portclaim.Advertises || configuresPort(*one) && c.sidecarPorts.has(one.Port) {
 				return true
 			}
 		}
@@ -209,7 +209,7 @@ func (c *claims) needsFile(key string) bool {
 }
 
 // configuresPort reports whether a claim is the port of an instance in a configuration file.
-func configuresPort(c proxy.Claim) bool { return c.FromConfig && c.Role == proxy.Advertises }
+func configuresPort(c portclaim.Claim) bool { return c.FromConfig && c.Role == portclaim.Advertises }
 
 // maxClaimFiles is how many files one change writes, so that a proxy with many ports does not delay other registrations.
 const maxClaimFiles = 16
@@ -238,8 +238,8 @@ func (c *claims) takeUnsaved() (all []record) {
 
 // freeFor reports whether the agent may assign a port to a proxy.
 func (c *claims) freeFor(id string, port int) bool {
-	order := c.order(proxy.Use{Port: port}.Key())
-	configured := func(other proxy.Claim) bool { return other.ID != id && configuresPort(other) }
+	order := c.order(portclaim.Use{Port: port}.Key())
+	configured := func(other portclaim.Claim) bool { return other.ID != id && configuresPort(other) }
 	return len(order) == 0 || order[0].ID == id && !slices.ContainsFunc(order, configured)
 }
 
@@ -250,24 +250,24 @@ func (s *state) updateClaims(id string) {
 		s.claims.replace(id, nil)
 		return
 	}
-	var all []proxy.Claim
+	var all []portclaim.Claim
 	var exposed []*wire.CheckType
 	if of := s.exposed.proxies[id]; s.isDestination(of, svc.def) {
 		exposed = s.exposed.checks[of]
 	}
 	def, name := *svc.def, svc.def.RepresentedService()
-	uses, registered := proxy.Uses(s.node, &def, exposed), map[proxy.Use]bool{}
+	uses, registered := proxy.Uses(s.node, &def, exposed), map[portclaim.Use]bool{}
 	for _, use := range uses {
 		registered[use] = true
 	}
 	config := s.central[id]
 	if config != nil {
-		mesh.Complete(&def.Proxy, config)
+		wire.CompleteProxy(&def.Proxy, config)
 		uses = proxy.Uses(s.node, &def, exposed)
 	}
 	token := fingerprint(svc.token)
 	for _, use := range uses {
-		all = append(all, proxy.Claim{Use: use, ID: id, Service: name, Token: token, FromEntry: !registered[use], FromConfig: registered[use] && svc.fromConfig})
+		all = append(all, portclaim.Claim{Use: use, ID: id, Service: name, Token: token, FromEntry: !registered[use], FromConfig: registered[use] && svc.fromConfig})
 	}
 	if config == nil && def.Kind == wire.ServiceKindConnectProxy { // until config entries are known, their claims keep their place
 		for _, at := range s.claims.places[id] {

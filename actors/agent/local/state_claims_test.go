@@ -9,19 +9,19 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // TestCachedClaimOrder compares the cached order with a rebuilt one after random changes. Earlier orders must stay as they were.
 func TestCachedClaimOrder(t *testing.T) {
 	random, c := rand.New(rand.NewPCG(1, 0)), newClaims()
-	var published, copies [][]proxy.Claim
+	var published, copies [][]portclaim.Claim
 	for range 2000 {
 		id := fmt.Sprint(random.IntN(8))
-		var all []proxy.Claim
-		for _, role := range []proxy.Role{proxy.Advertises, proxy.Forwards}[:random.IntN(3)] {
-			all = append(all, proxy.Claim{Use: proxy.Use{Role: role, Port: 80}, ID: id, Service: fmt.Sprint(random.IntN(3)), FromConfig: random.IntN(2) == 0})
+		var all []portclaim.Claim
+		for _, role := range []portclaim.Role{portclaim.Advertises, portclaim.Forwards}[:random.IntN(3)] {
+			all = append(all, portclaim.Claim{Use: portclaim.Use{Role: role, Port: 80}, ID: id, Service: fmt.Sprint(random.IntN(3)), FromConfig: random.IntN(2) == 0})
 		}
 		c.replace(id, all)
 		got, rebuilt := c.order("80"), c.clone()

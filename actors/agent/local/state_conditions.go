@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	store "github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/healthtag"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/rules/healthtag"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/quota"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/quota"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/healthtag"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/actors/lib/rules/healthtag"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

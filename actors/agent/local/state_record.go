@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -46,7 +46,7 @@ type record struct {
 	check         *wire.HealthCheck
 	result        *reportedResult
 	update        *configUpdate
-	claims        []proxy.Claim
+	claims        []portclaim.Claim
 	written       time.Time // of a service that was read from a file
 	run           *wire.CheckType
 	token         string

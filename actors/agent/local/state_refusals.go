@@ -6,8 +6,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/quota"
-	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/actors/lib/request/quota"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

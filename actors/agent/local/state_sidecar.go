@@ -7,9 +7,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/definition"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -66,7 +67,7 @@ func (s *state) sidecarPort(def *wire.NodeService) (int, error) {
 		taken[use.Port] = true
 	}
 	for _, at := range s.claims.places[id] {
-		if at.Role == proxy.Advertises && ports.has(at.Port) && !taken[at.Port] && s.claims.freeFor(id, at.Port) {
+		if at.Role == portclaim.Advertises && ports.has(at.Port) && !taken[at.Port] && s.claims.freeFor(id, at.Port) {
 			return at.Port, nil
 		}
 	}

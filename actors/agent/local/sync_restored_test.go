@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	catalogstate "github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 )

@@ -13,9 +13,9 @@ import (
 	"go.uber.org/zap/zapcore"
 	"google.golang.org/grpc/grpclog"
 
+	"github.com/actor-consul/consul/actors/lib/util/metric"
+	"github.com/actor-consul/consul/actors/lib/util/spool"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
-	"github.com/actor-consul/consul/messages/lib/spool"
 )
 
 // Destinations creates the sinks of a process. They never block: each one has its own spool, so a stalled destination delays neither

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
 // FileOptions holds the settings log_file and log_rotate_*.

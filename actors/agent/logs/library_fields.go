@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
 )
 
 // gossipLines lists the lines of Serf and memberlist that name a member, with the status that they report. These libraries log only

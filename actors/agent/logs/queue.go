@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 // queueSize is the number of entries of each level that can wait for the actor: as many as the

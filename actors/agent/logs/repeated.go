@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 )
 
 // repeated are the lines that raft writes again and again, some several times a second,

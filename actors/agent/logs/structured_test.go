@@ -14,8 +14,8 @@ import (
 	"github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/messages"
 )
 

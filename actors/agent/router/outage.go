@@ -8,10 +8,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/omitted"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/state/omitted"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )

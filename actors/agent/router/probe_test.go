@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 const largePool = 10_000

@@ -30,14 +30,14 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/logfield"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/omitted"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	store "github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/actors/lib/tick"
+	"github.com/actor-consul/consul/actors/lib/state/omitted"
+	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // state holds the servers that can be reached, in the order in which to try them.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/healthtag"
-	"github.com/actor-consul/consul/actors/lib/omitted"
+	"github.com/actor-consul/consul/actors/lib/rules/healthtag"
+	"github.com/actor-consul/consul/actors/lib/state/omitted"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

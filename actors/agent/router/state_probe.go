@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/backoff"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 

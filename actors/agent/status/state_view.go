@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/enroll"
-	"github.com/actor-consul/consul/actors/lib/peerset"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
+	"github.com/actor-consul/consul/actors/lib/rules/peerset"
+	"github.com/actor-consul/consul/actors/lib/util/agentversion"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/agentversion"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )

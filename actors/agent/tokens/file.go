@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 // fileName is the name of the file with the tokens that were set over HTTP, in the data

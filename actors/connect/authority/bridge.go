@@ -8,10 +8,10 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/actors/lib/watch"
-	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
 	"github.com/actor-consul/consul/actors/lib/mesh/rotation"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 )
 
 // rotate replaces the built-in provider's key and root, and keeps the configuration.

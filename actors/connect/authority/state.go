@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

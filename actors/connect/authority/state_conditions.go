@@ -3,8 +3,8 @@ package authority
 import (
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 

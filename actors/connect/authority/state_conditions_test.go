@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

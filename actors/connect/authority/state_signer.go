@@ -3,7 +3,7 @@ package authority
 import (
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

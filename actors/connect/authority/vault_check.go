@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/connect/authority/vault"
-	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/actors/lib/connectca"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 )
 
 // probeService is the service name in test certificates. Their keys are discarded.

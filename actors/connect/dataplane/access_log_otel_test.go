@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/emptypb"
 
-	"github.com/actor-consul/consul/messages/mesh/extension"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/extension"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 func TestRejectedLogRecordsAreCountedAndNotResent(t *testing.T) {

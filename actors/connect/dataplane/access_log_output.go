@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/lib/spool"
+	"github.com/actor-consul/consul/actors/lib/util/spool"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

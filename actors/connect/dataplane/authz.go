@@ -16,8 +16,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/extension"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/extension"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 )
 
 // This file implements builtin/ext-authz, with the behaviour of Envoy's filter. Inbound checks run after the intentions.
@@ -187,7 +188,7 @@ func (e *authzEndpoint) maxAge() time.Duration { return cmp.Or(e.target, &traffi
 func (p *sidecar) authzDialer(target *traffic.Target) dialer {
 	return func(ctx context.Context, address string, protocols ...string) (net.Conn, error) {
 		if target == nil {
-			return (&net.Dialer{Control: p.dialControl(proxy.Calls, address)}).DialContext(ctx, "tcp", address)
+			return (&net.Dialer{Control: p.dialControl(portclaim.Calls, address)}).DialContext(ctx, "tcp", address)
 		}
 		return p.dial(ctx, target, address, protocols...)
 	}

@@ -25,10 +25,10 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/extension"
-	"github.com/actor-consul/consul/messages/mesh/match"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/extension"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // authzClients holds the gRPC connections to authorization services, by authzClientKey.

@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/mesh/extension"
-	"github.com/actor-consul/consul/messages/mesh/match"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/extension"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // maxDenialBody limits how many bytes of an authorization service's response are read.

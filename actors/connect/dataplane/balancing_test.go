@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // TestLateErrorsLose balances by latency between a slow instance and one that fails right after its response headers.

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 )
 
 // A proxy does not use an address that a different service in its process claimed first; see proxy.Machine. Between processes, the
@@ -17,7 +18,7 @@ import (
 
 // mayListen returns an error if a listener's address belongs to the agent or to a different service.
 func (p *sidecar) mayListen(o listenerSpec) error {
-	now, use := p.active.Load(), proxy.UseOf(proxy.Listens, o.network, o.address)
+	now, use := p.active.Load(), portclaim.UseOf(portclaim.Listens, o.network, o.address)
 	switch {
 	case o.network == "unix" && now.inDataDir(o.address):
 		return errDataDir
@@ -34,13 +35,13 @@ func (p *sidecar) mayListen(o listenerSpec) error {
 
 // dialControl returns the net.Dialer.Control that keeps a connection away from other services' addresses. It runs after a host name
 // has been resolved.
-func (p *sidecar) dialControl(role proxy.Role, address string) func(network, resolved string, _ syscall.RawConn) error {
+func (p *sidecar) dialControl(role portclaim.Role, address string) func(network, resolved string, _ syscall.RawConn) error {
 	return func(network, resolved string, _ syscall.RawConn) error {
-		return p.mayDial(p.active.Load(), proxy.UseOf(role, network, address), proxy.UseOf(role, network, resolved).Host)
+		return p.mayDial(p.active.Load(), portclaim.UseOf(role, network, address), portclaim.UseOf(role, network, resolved).Host)
 	}
 }
 
-func (p *sidecar) mayDial(now *activePlan, use proxy.Use, resolved string) error {
+func (p *sidecar) mayDial(now *activePlan, use portclaim.Use, resolved string) error {
 	if !p.cfg.Shared {
 		return nil
 	}
@@ -55,7 +56,7 @@ func (p *sidecar) mayDial(now *activePlan, use proxy.Use, resolved string) error
 // targetProblems lists the local addresses in a plan that the proxy will not connect to.
 func (p *sidecar) targetProblems(now *activePlan) (problems []error) {
 	for _, use := range proxy.Uses(now.Node, now.Service, nil) {
-		if use.Role != proxy.Forwards && use.Role != proxy.Calls {
+		if use.Role != portclaim.Forwards && use.Role != portclaim.Calls {
 			continue
 		}
 		if err := p.mayDial(now, use, use.Host); err != nil {
@@ -66,12 +67,12 @@ func (p *sidecar) targetProblems(now *activePlan) (problems []error) {
 }
 
 // sharesNetwork reports whether a claim is known to be for this process's network namespace.
-func (p *sidecar) sharesNetwork(c proxy.Claim) bool {
+func (p *sidecar) sharesNetwork(c portclaim.Claim) bool {
 	_, running := (*p.cfg.running.Load())[c.ID]
-	return p.cfg.Shared && (running || c.ID == "" || c.Role == proxy.Advertises)
+	return p.cfg.Shared && (running || c.ID == "" || c.Role == portclaim.Advertises)
 }
 
-func claimedBy(c proxy.Claim) error {
+func claimedBy(c portclaim.Claim) error {
 	if c.ID == "" {
 		return errors.New("the address belongs to the agent; choose a different one")
 	}
@@ -84,16 +85,16 @@ func (a *activePlan) hasHiddenClaims() bool {
 		return false
 	}
 	all := slices.Concat(slices.Collect(maps.Values(a.Host.Claims))...)
-	return slices.ContainsFunc(all, func(c proxy.Claim) bool { return c.ID == proxy.HiddenOwner })
+	return slices.ContainsFunc(all, func(c portclaim.Claim) bool { return c.ID == portclaim.HiddenOwner })
 }
 
 // olderClaims returns the other services' claims that precede and exclude a use. resolved replaces its host name, if that is known.
-func (a *activePlan) olderClaims(use proxy.Use, resolved string) (older []proxy.Claim) {
+func (a *activePlan) olderClaims(use portclaim.Use, resolved string) (older []portclaim.Claim) {
 	if a.Host == nil {
 		return nil
 	}
-	order, own := a.Host.Claims[use.Key()], proxy.Claim{Use: use, FromEntry: true} // a use that is not yet recorded has no privilege
-	if at := slices.IndexFunc(order, func(c proxy.Claim) bool { return c.ID == a.Service.ID && c.Use == use }); at >= 0 {
+	order, own := a.Host.Claims[use.Key()], portclaim.Claim{Use: use, FromEntry: true} // a use that is not yet recorded has no privilege
+	if at := slices.IndexFunc(order, func(c portclaim.Claim) bool { return c.ID == a.Service.ID && c.Use == use }); at >= 0 {
 		if own = order[at]; use.Port == 0 || use.Addresses() != nil { // a target's host name may lead anywhere, so it reserves nothing
 			order = order[:at]
 		}
@@ -108,22 +109,22 @@ func (a *activePlan) olderClaims(use proxy.Use, resolved string) (older []proxy.
 }
 
 // excludes reports whether a claim rules out a different service's later claim to the same address.
-func excludes(first, later proxy.Claim, exclusiveTargets bool) bool {
+func excludes(first, later portclaim.Claim, exclusiveTargets bool) bool {
 	switch {
-	case first.Role == proxy.Listens && later.Role == proxy.Listens:
+	case first.Role == portclaim.Listens && later.Role == portclaim.Listens:
 		return true
 	case first.ID == "", later.FromConfig, first.SameToken && !later.FromEntry: // the agent authorizes its clients; one owner may connect its services
 		return false
-	case first.Role == proxy.Advertises && later.Port != 0 && !exclusiveTargets: // a proxy's metrics port is often registered as a service
+	case first.Role == portclaim.Advertises && later.Port != 0 && !exclusiveTargets: // a proxy's metrics port is often registered as a service
 		return false
-	case first.Role == proxy.Listens || later.Role == proxy.Listens:
+	case first.Role == portclaim.Listens || later.Role == portclaim.Listens:
 		return true
 	}
-	return later.Port == 0 || exclusiveTargets && first.Role == proxy.Forwards && later.Role == proxy.Forwards
+	return later.Port == 0 || exclusiveTargets && first.Role == portclaim.Forwards && later.Role == portclaim.Forwards
 }
 
 // overlap reports whether two uses with the same key can be the same socket.
-func overlap(a, b proxy.Use) bool {
+func overlap(a, b portclaim.Use) bool {
 	if a.Port == 0 {
 		return realPath(a.Host) == realPath(b.Host)
 	}

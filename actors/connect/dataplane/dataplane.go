@@ -24,12 +24,12 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/tracing"
-	"github.com/actor-consul/consul/actors/lib/listener"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/report"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/report"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // Name is the name the actor is spawned under.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // Each request reads the latest plan, but some decisions are made once for a connection: its protocol, its TLS settings and, at L4,

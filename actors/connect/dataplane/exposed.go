@@ -5,7 +5,7 @@ import (
 	"net"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 )
 
 // exposedHandler forwards requests for one exposed path to the service. They are exempt from local_limits, because health checks

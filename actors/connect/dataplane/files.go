@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // fileCache caches a value parsed from files until they change.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // keyPairsOf returns the certificate files of a filter chain. directory replaces SDS.

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // removedKeys maps whether a client is trusted to the canonical names of its removed headers.

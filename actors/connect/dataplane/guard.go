@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // Limits for a service's clients. Only the connections that exceed one are affected.

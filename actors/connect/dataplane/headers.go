@@ -15,7 +15,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh/headervalue"
+	"github.com/actor-consul/consul/actors/lib/mesh/headervalue"
 )
 
 // changeHeaders applies header changes to the request, or to the response if there is one. Like Envoy, it removes headers, evaluates

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/net/http2"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/http1"
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 )
 
 const (

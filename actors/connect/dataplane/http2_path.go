@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 )
 
 // net/http's HTTP/2 server resets a stream whose path has an invalid escape, such as /sale/100%, and has no option to accept it.

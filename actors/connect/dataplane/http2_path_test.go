@@ -14,7 +14,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 )
 
 func masked(frames []byte) io.Reader {

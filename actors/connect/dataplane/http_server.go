@@ -17,9 +17,9 @@ import (
 	"github.com/actor-consul/consul/actors/connect/dataplane/http1"
 	"github.com/actor-consul/consul/actors/connect/dataplane/meter"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/actors/lib/listener"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
 // idleTimeout is how long a client may be silent, before a request or within a body.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/tracing"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // localTimeout is how long the local service may take to respond. It is Envoy's default.

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/memory"
-	"github.com/actor-consul/consul/actors/lib/panics"
+	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
+	"github.com/actor-consul/consul/actors/lib/request/memory"
 )
 
 // Each direction of a connection reads into a small buffer, and switches to a large one while reads keep filling it.

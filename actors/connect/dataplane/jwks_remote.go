@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // presentedJWTs holds the JWTs that a request has at one provider's locations. All of them must be valid.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // portState reports whether a local port accepts connections.

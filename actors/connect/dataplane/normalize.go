@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 )
 
 // normalize rewrites the request, so that authorization and the service see the same one. It returns false if

@@ -9,7 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/tracing"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 )
 
 // outboundHandler forwards the local service's requests to an upstream.

@@ -6,12 +6,13 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 )
 
 // claimInOrder gives the proxies the claims that an agent would send.
 func (m *meshKit) claimInOrder(names ...string) {
-	host := &proxy.Machine{Claims: map[string][]proxy.Claim{}}
+	host := &proxy.Machine{Claims: map[string][]portclaim.Claim{}}
 	for _, name := range names {
 		snap := m.proxies[name]
 		snap.Service.ID, snap.Host = name, host
@@ -19,7 +20,7 @@ func (m *meshKit) claimInOrder(names ...string) {
 			snap.Service.Proxy.Upstreams = append(snap.Service.Proxy.Upstreams, *u.Settings)
 		}
 		for _, use := range proxy.Uses(snap.Node, snap.Service, nil) {
-			host.Claims[use.Key()] = append(host.Claims[use.Key()], proxy.Claim{Use: use, ID: name, Service: name})
+			host.Claims[use.Key()] = append(host.Claims[use.Key()], portclaim.Claim{Use: use, ID: name, Service: name})
 		}
 	}
 }
@@ -61,10 +62,10 @@ func TestHiddenOwnerGetsItsPortBack(t *testing.T) {
 	m.claimInOrder("db", "web", "batch")
 	web, batch := m.proxies["web"], m.proxies["batch"]
 	delete(m.proxies, "web")
-	key, restricted := proxy.Use{Port: toDB}.Key(), *batch
+	key, restricted := portclaim.Use{Port: toDB}.Key(), *batch
 	claims := slices.Clone(batch.Host.Claims[key])
-	claims[0].ID, claims[0].Service = proxy.HiddenOwner, proxy.HiddenOwner
-	restricted.Host = &proxy.Machine{Claims: map[string][]proxy.Claim{key: claims}}
+	claims[0].ID, claims[0].Service = portclaim.HiddenOwner, portclaim.HiddenOwner
+	restricted.Host = &proxy.Machine{Claims: map[string][]portclaim.Claim{key: claims}}
 	m.proxies["batch"] = &restricted
 	m.run()
 	until(t, "accepted", portState(toDB))

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // localAddress returns the address of one of the local service's named ports, or of its default port for "".

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // maxProbes is how many instances of each target a report probes.

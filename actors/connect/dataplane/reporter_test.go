@@ -22,8 +22,8 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/meter"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/report"
+	"github.com/actor-consul/consul/actors/lib/mesh/report"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // reportingProxy is a reporter and its agent, in virtual time.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // send sends a request, retrying on other instances as the route's retry policy allows.

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/actor-consul/consul/messages/lib/backoff"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
 const (

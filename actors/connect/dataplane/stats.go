@@ -15,7 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/meter"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // stats holds a proxy's metrics. Names and labels match Envoy's in a Consul mesh, so that existing dashboards work.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // eachProtocol runs a test through two proxies, with HTTP/1.1 and with HTTP/2 on all connections.

@@ -16,8 +16,9 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/dataplane/meter"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 const (
@@ -168,7 +169,7 @@ func (p *sidecar) dialLocal(ctx context.Context, address string) (net.Conn, erro
 	if address == localSocket {
 		network, address = "unix", now.Service.Proxy.LocalServiceSocketPath
 	}
-	d := net.Dialer{Timeout: time.Duration(now.Own.LocalConnectTimeoutMs) * time.Millisecond, Control: p.dialControl(proxy.Forwards, address)}
+	d := net.Dialer{Timeout: time.Duration(now.Own.LocalConnectTimeoutMs) * time.Millisecond, Control: p.dialControl(portclaim.Forwards, address)}
 	conn, err := d.DialContext(ctx, network, address)
 	if err != nil {
 		p.stats.local.failed.Inc()

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/catalog"
-	"github.com/actor-consul/consul/actors/lib/agentca/catest"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"

@@ -14,14 +14,14 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/grpc/delta"
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyreport"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/mesh/envoyreport"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -61,9 +61,9 @@ type envoyStream struct {
 	log    *zap.Logger
 
 	requests  chan *discovery.DeltaDiscoveryRequest
-	updates   watch.Latest[messages.ProxyUpdate] // nil until the first request
-	held      *messages.ProxyUpdate              // a change that is waiting for related ones
-	coalesce  <-chan time.Time                   // fires when held is due; nil if nothing is held
+	updates   watch.Latest[proxy.Update] // nil until the first request
+	held      *proxy.Update              // a change that is waiting for related ones
+	coalesce  <-chan time.Time           // fires when held is due; nil if nothing is held
 	stopWatch context.CancelFunc
 	failures  int              // consecutive watch failures
 	retry     <-chan time.Time // fires when the watch should be restarted
@@ -217,8 +217,8 @@ func (p *envoyStream) watchProxy() {
 	p.stopWatch()
 	var until context.Context
 	until, p.stopWatch = context.WithCancel(p.stream.Context())
-	p.updates, p.retry = make(watch.Latest[messages.ProxyUpdate], 1), nil
-	p.cfg.Mesh.Tell(&messages.WatchProxy{
+	p.updates, p.retry = make(watch.Latest[proxy.Update], 1), nil
+	p.cfg.Mesh.Tell(&proxy.WatchProxy{
 		Until: until, ID: p.id, Node: p.node, Token: secret.Text(secretOf(p.stream.Context())), Stream: p.status, Deliver: p.updates.Put,
 		Provisional: p.needsSlot(),
 	})

@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // TestLongRequest reconnects proxies that have many clusters.
@@ -50,7 +50,7 @@ func TestLongRequest(t *testing.T) {
 			}
 			_ = stream.Send(tt.request) // it fails if the stream ends meanwhile, and Recv has the reason
 			if tt.want == codes.OK {
-				actortest.Next[*messages.WatchProxy](t, e.mesh).Deliver(messages.ProxyUpdate{Snapshot: snapshot()})
+				actortest.Next[*proxy.WatchProxy](t, e.mesh).Deliver(proxy.Update{Snapshot: snapshot()})
 			}
 			if r, err := stream.Recv(); status.Code(err) != tt.want || !strings.Contains(status.Convert(err).Message(), tt.text) {
 				t.Errorf("the proxy gets %.100s, %v; want %v %s", r.GetTypeUrl(), err, tt.want, tt.text)

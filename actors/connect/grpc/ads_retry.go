@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/connect/grpc/delta"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/backoff"
 )
 
 const minNACKBackoff, maxNACKBackoff = 2 * time.Second, time.Minute

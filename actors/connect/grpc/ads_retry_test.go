@@ -16,10 +16,11 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/grpc/delta"
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -55,10 +56,10 @@ func TestRejectedResourcesAreRetriedQuietly(t *testing.T) {
 			p := &envoyStream{
 				services: &services{builds: newBuildSlots()}, stream: e, log: zap.New(core), id: "web-proxy", hasSlot: true, state: delta.New(),
 				access:   dispatch.New(dispatch.Config{View: state.NewStore().View}).As(acl.Token("")),
-				requests: e.requests, updates: make(watch.Latest[messages.ProxyUpdate], 1), status: new(messages.Published[messages.ProxyStream]),
+				requests: e.requests, updates: make(watch.Latest[proxy.Update], 1), status: new(messages.Published[messages.ProxyStream]),
 			}
 			p.status.Publish(new(messages.ProxyStream))
-			p.updates.Put(messages.ProxyUpdate{Snapshot: snapshot()})
+			p.updates.Put(proxy.Update{Snapshot: snapshot()})
 			e.requests <- &discovery.DeltaDiscoveryRequest{TypeUrl: kind.TypeURL()}
 			go func() { _ = p.serve(ended) }()
 			defer func() { ended <- io.EOF }()

@@ -19,11 +19,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -106,7 +106,7 @@ func TestStreamEnds(t *testing.T) {
 	for _, tt := range []struct {
 		name, token string
 		first       *discovery.DeltaDiscoveryRequest
-		update      *messages.ProxyUpdate // nil if the stream ends before that
+		update      *proxy.Update // nil if the stream ends before that
 		want        codes.Code
 		text        string
 	}{
@@ -114,15 +114,15 @@ func TestStreamEnds(t *testing.T) {
 		{"no type", "", &discovery.DeltaDiscoveryRequest{Node: &corev3.Node{Id: "web-proxy"}}, nil, codes.InvalidArgument, "type URL is required for ADS"},
 		{"no node", "", &discovery.DeltaDiscoveryRequest{TypeUrl: envoy.Cluster.TypeURL()}, nil, codes.InvalidArgument, "node.id"},
 		{"old Envoy", "", first(22), nil, codes.InvalidArgument, "Envoy 1.22.0 is too old and is not supported by Consul"},
-		{"token of another service", "weak", first(40), &messages.ProxyUpdate{Snapshot: snapshot()}, codes.PermissionDenied, "Permission denied: token with AccessorID 'weak' lacks permission 'service:write'"},
-		{"deleted token", "", first(40), &messages.ProxyUpdate{Err: wire.ErrACLNotFound}, codes.Aborted, "xDS stream terminated due to an irrecoverable error, please try again"},
-		{"too many proxies", "", first(40), &messages.ProxyUpdate{Err: messages.ErrTooManyProxies}, codes.ResourceExhausted, "this server has too many xDS streams open, please try another"},
-		{"no proxy", "", first(40), &messages.ProxyUpdate{Err: messages.ErrNoProxy}, codes.Internal, "failed to watch proxy service: service must be a sidecar proxy or gateway"},
+		{"token of another service", "weak", first(40), &proxy.Update{Snapshot: snapshot()}, codes.PermissionDenied, "Permission denied: token with AccessorID 'weak' lacks permission 'service:write'"},
+		{"deleted token", "", first(40), &proxy.Update{Err: wire.ErrACLNotFound}, codes.Aborted, "xDS stream terminated due to an irrecoverable error, please try again"},
+		{"too many proxies", "", first(40), &proxy.Update{Err: messages.ErrTooManyProxies}, codes.ResourceExhausted, "this server has too many xDS streams open, please try another"},
+		{"no proxy", "", first(40), &proxy.Update{Err: messages.ErrNoProxy}, codes.Internal, "failed to watch proxy service: service must be a sidecar proxy or gateway"},
 	} {
 		t.Run(strings.ReplaceAll(tt.name, " ", "_"), func(t *testing.T) {
 			stream := e.connect(tt.token, tt.first)
 			if tt.update != nil {
-				actortest.Next[*messages.WatchProxy](t, e.mesh).Deliver(*tt.update)
+				actortest.Next[*proxy.WatchProxy](t, e.mesh).Deliver(*tt.update)
 			}
 			r, err := stream.Recv()
 			if status.Code(err) != tt.want || !strings.Contains(status.Convert(err).Message(), tt.text) {
@@ -136,17 +136,17 @@ func TestStreamEnds(t *testing.T) {
 func TestStream(t *testing.T) {
 	e := newEnvoys(t)
 	stream := e.connect("lost", first(40))
-	follow := actortest.Next[*messages.WatchProxy](t, e.mesh)
+	follow := actortest.Next[*proxy.WatchProxy](t, e.mesh)
 	if follow.ID != "web-proxy" || follow.Token != "lost" || follow.Stream.Load().EnvoyVersion != "1.40.0" {
 		t.Errorf("the stream follows %+v", follow)
 	}
-	follow.Deliver(messages.ProxyUpdate{Unknown: []string{"x"}, Partial: true}) // the proxy gets nothing and keeps waiting
-	follow.Deliver(messages.ProxyUpdate{Err: messages.ErrCrashed})
-	again := actortest.Next[*messages.WatchProxy](t, e.mesh)
+	follow.Deliver(proxy.Update{Unknown: []string{"x"}, Partial: true}) // the proxy gets nothing and keeps waiting
+	follow.Deliver(proxy.Update{Err: messages.ErrCrashed})
+	again := actortest.Next[*proxy.WatchProxy](t, e.mesh)
 	if follow.Until.Err() == nil {
 		t.Error("the proxy is followed twice")
 	}
-	again.Deliver(messages.ProxyUpdate{Snapshot: snapshot()})
+	again.Deliver(proxy.Update{Snapshot: snapshot()})
 	r, err := stream.Recv()
 	if err != nil || r.GetTypeUrl() != envoy.Cluster.TypeURL() || len(r.GetResources()) == 0 {
 		t.Fatalf("the proxy gets %v, %v", r, err)
@@ -166,8 +166,8 @@ func TestStream(t *testing.T) {
 func TestNACKIsReported(t *testing.T) {
 	e := newEnvoys(t)
 	stream := e.connect("", first(40))
-	follow := actortest.Next[*messages.WatchProxy](t, e.mesh)
-	follow.Deliver(messages.ProxyUpdate{Snapshot: snapshot()})
+	follow := actortest.Next[*proxy.WatchProxy](t, e.mesh)
+	follow.Deliver(proxy.Update{Snapshot: snapshot()})
 	r, err := stream.Recv()
 	if err != nil {
 		t.Fatal(err)
@@ -195,7 +195,7 @@ func TestProblemLastsUntilEnvoyResponds(t *testing.T) {
 	subscribe := first(40)
 	subscribe.TypeUrl = envoy.Listener.TypeURL()
 	stream := e.connect("", subscribe)
-	watch := actortest.Next[*messages.WatchProxy](t, e.mesh)
+	watch := actortest.Next[*proxy.WatchProxy](t, e.mesh)
 	send := func(r *discovery.DeltaDiscoveryRequest) {
 		if err := stream.Send(r); err != nil {
 			t.Fatal(err)
@@ -223,7 +223,7 @@ func TestProblemLastsUntilEnvoyResponds(t *testing.T) {
 		respond(r, nil)
 	}
 
-	watch.Deliver(messages.ProxyUpdate{Snapshot: snapshot()})
+	watch.Deliver(proxy.Update{Snapshot: snapshot()})
 	respond(receive(), &statuspb.Status{Message: "bad listener"})
 	fallback := receive()
 	wantRefusal("after the NACK", true)
@@ -231,7 +231,7 @@ func TestProblemLastsUntilEnvoyResponds(t *testing.T) {
 
 	changed := snapshot()
 	changed.Service.Proxy.LocalServicePort = 8081
-	watch.Deliver(messages.ProxyUpdate{Snapshot: changed})
+	watch.Deliver(proxy.Update{Snapshot: changed})
 	retry := receive()
 	wantRefusal("during the retry", true)
 	respond(retry, nil)

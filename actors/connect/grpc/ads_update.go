@@ -10,10 +10,10 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/actor-consul/consul/actors/connect/grpc/delta"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/backoff"
-	"github.com/actor-consul/consul/messages/lib/metric"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -29,7 +29,7 @@ type buildSlots chan struct{}
 func newBuildSlots() buildSlots { return make(buildSlots, max(runtime.GOMAXPROCS(0)-spareCores, 1)) }
 
 // update applies an update from the mesh actor.
-func (p *envoyStream) update(u messages.ProxyUpdate) error {
+func (p *envoyStream) update(u proxy.Update) error {
 	if p.changes(u) {
 		select {
 		case p.builds <- struct{}{}:
@@ -95,7 +95,7 @@ func (p *envoyStream) rebuild() error {
 }
 
 // changes reports whether an update has a new snapshot.
-func (p *envoyStream) changes(u messages.ProxyUpdate) bool {
+func (p *envoyStream) changes(u proxy.Update) bool {
 	return u.Err == nil && u.Snapshot != nil && u.Snapshot != p.latest
 }
 

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
 )
 
 // envoyVersion returns a proxy's version, or "" if it does not identify itself as Envoy. It returns an error if the version is

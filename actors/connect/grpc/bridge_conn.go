@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/grpc/peer"
 
-	"github.com/actor-consul/consul/actors/lib/fair"
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/request/fair"
 )
 
 // Only unauthenticated connections count towards Config.MaxConnsPerClient, so a host may run any number of proxies. All of them

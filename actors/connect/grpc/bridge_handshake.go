@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc/stats"
 
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 )
 
 // handshakeTracker tracks the connections that have not completed the gRPC handshake. The library does not, so a stop would wait

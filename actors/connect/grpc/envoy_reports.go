@@ -18,13 +18,13 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
 	"github.com/actor-consul/consul/actors/connect/grpc/envoystats"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyreport"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/mesh/envoyreport"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/secret"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // The services to which Envoy reports traffic.
@@ -107,7 +107,7 @@ func (r *reportStream) serve() error {
 }
 
 // watchProxy subscribes to the proxy's config snapshots, which it shares with the proxy's xDS stream.
-func (r *reportStream) watchProxy(ctx context.Context) (watch.Latest[messages.ProxyUpdate], error) {
+func (r *reportStream) watchProxy(ctx context.Context) (watch.Latest[proxy.Update], error) {
 	header := func(key string) (string, error) {
 		return url.QueryUnescape(strings.Join(metadata.ValueFromIncomingContext(ctx, key), ","))
 	}
@@ -116,12 +116,12 @@ func (r *reportStream) watchProxy(ctx context.Context) (watch.Latest[messages.Pr
 	if id == "" || badID != nil || badNode != nil {
 		return nil, errNoProxyHeader
 	}
-	updates := make(watch.Latest[messages.ProxyUpdate], 1)
-	r.cfg.Mesh.Tell(&messages.WatchProxy{Until: ctx, ID: id, Node: node, Token: secret.Text(secretOf(ctx)), Deliver: updates.Put})
+	updates := make(watch.Latest[proxy.Update], 1)
+	r.cfg.Mesh.Tell(&proxy.WatchProxy{Until: ctx, ID: id, Node: node, Token: secret.Text(secretOf(ctx)), Deliver: updates.Put})
 	return updates, nil
 }
 
-func (r *reportStream) update(u messages.ProxyUpdate) error {
+func (r *reportStream) update(u proxy.Update) error {
 	if err := cmp.Or(u.Err, deniedProxy(u)); err != nil {
 		return err
 	}

@@ -13,10 +13,10 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyreport"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/envoyreport"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -41,17 +41,17 @@ func TestEnvoyReportsAreRejected(t *testing.T) {
 	tooLarge := counterReport(strings.Repeat("x", maxEnvoyReport))
 	for _, tt := range []struct {
 		name, token, id string
-		update          *messages.ProxyUpdate // nil if the stream ends before that
+		update          *proxy.Update // nil if the stream ends before that
 		want            codes.Code
 	}{
 		{"unknown token", "unknown", "web-proxy", nil, codes.Unauthenticated},
 		{"no proxy", "", "", nil, codes.InvalidArgument},
-		{"token of another service", "weak", "web-proxy", &messages.ProxyUpdate{Snapshot: snapshot()}, codes.PermissionDenied},
-		{"too large", "", "web-proxy", &messages.ProxyUpdate{Snapshot: snapshot()}, codes.ResourceExhausted},
+		{"token of another service", "weak", "web-proxy", &proxy.Update{Snapshot: snapshot()}, codes.PermissionDenied},
+		{"too large", "", "web-proxy", &proxy.Update{Snapshot: snapshot()}, codes.ResourceExhausted},
 	} {
 		stream := e.streamMetrics(tt.token, tt.id)
 		if tt.update != nil {
-			actortest.Next[*messages.WatchProxy](t, e.mesh).Deliver(*tt.update)
+			actortest.Next[*proxy.WatchProxy](t, e.mesh).Deliver(*tt.update)
 		}
 		_ = stream.Send(tooLarge) // only an authorized stream gets as far as the size check
 		if _, err := stream.CloseAndRecv(); status.Code(err) != tt.want {
@@ -73,11 +73,11 @@ func TestEnvoyReportsUntilItsTokenIsDeleted(t *testing.T) {
 		Settings: &wire.Upstream{DestinationName: "db", DestinationPeer: "partner"},
 		Targets:  map[string]*proxy.Target{"": {Peer: &proxy.Peer{Name: "partner", TrustDomain: "other"}}},
 	}}
-	watch := actortest.Next[*messages.WatchProxy](t, e.mesh)
+	watch := actortest.Next[*proxy.WatchProxy](t, e.mesh)
 	if watch.ID != "web/proxy" || watch.Stream != nil {
 		t.Errorf("the stream watches %+v", watch)
 	}
-	watch.Deliver(messages.ProxyUpdate{Snapshot: snap})
+	watch.Deliver(proxy.Update{Snapshot: snap})
 	got := actortest.Next[*messages.RecordTraffic](t, collector)
 	if got.Node != "a" || got.ID != "web-proxy" || got.Service != "web" || len(got.Samples) != 1 || got.Samples[0].Connections != 3 {
 		t.Errorf("the agent has recorded %+v", got)

@@ -3,7 +3,7 @@
 //
 //	clients ──call──▶ google.golang.org/grpc ──▶ services ──dispatch, watch──▶ the state, the leader
 //	                                                      ──published───────▶ dns
-//	Envoy   ◀──ADS── delta ◀── envoy ◀──ProxyUpdate── mesh
+//	Envoy   ◀──ADS── delta ◀── envoy ◀──proxy.Update─ mesh
 //	peers   ──stream──▶ grpc ──ServePeer──▶ peering
 //	grpc ──SetTags──▶ gossip-lan, gossip-wan
 //	grpc ◀──Drain── leave
@@ -34,15 +34,15 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/defaults"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/listener"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/memory"
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/memory"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 // Name is the name the actor is spawned under.

@@ -3,10 +3,10 @@ package grpc
 import (
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/defaults"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,28 +33,28 @@ func keysOf(snap *proxy.Snapshot) map[string]bool {
 
 // describe returns the proxy.Machine of a proxy that uses the ports with these keys.
 func (h *Host) describe(view *messages.LocalView, s *wire.NodeService, keys map[string]bool, readable func(service string) bool) *proxy.Machine {
-	host := &proxy.Machine{Claims: map[string][]proxy.Claim{}, DataDir: h.DataDir, ExclusiveTargets: h.Defaults.Load().GuardSharedRouting}
+	host := &proxy.Machine{Claims: map[string][]portclaim.Claim{}, DataDir: h.DataDir, ExclusiveTargets: h.Defaults.Load().GuardSharedRouting}
 	if config := view.Central[s.ID]; config != nil {
 		var defaults wire.ConnectProxyConfig
-		mesh.Complete(&defaults, config)
+		wire.CompleteProxy(&defaults, config)
 		host.AccessLogs = defaults.AccessLogs
 	}
 	for _, l := range h.Listeners {
-		if use := proxy.UseOf(proxy.Listens, l.Network, l.Address); keys[use.Key()] {
-			host.Claims[use.Key()] = append(host.Claims[use.Key()], proxy.Claim{Use: use})
+		if use := portclaim.UseOf(portclaim.Listens, l.Network, l.Address); keys[use.Key()] {
+			host.Claims[use.Key()] = append(host.Claims[use.Key()], portclaim.Claim{Use: use})
 		}
 	}
-	foreign := func(c proxy.Claim) bool { return c.Service != servedBy(s) }
+	foreign := func(c portclaim.Claim) bool { return c.Service != servedBy(s) }
 	for key := range keys {
 		if !slices.ContainsFunc(view.Claims[key], foreign) {
 			continue
 		}
-		own := slices.DeleteFunc(slices.Clone(view.Claims[key]), func(c proxy.Claim) bool { return c.ID != s.ID })
+		own := slices.DeleteFunc(slices.Clone(view.Claims[key]), func(c portclaim.Claim) bool { return c.ID != s.ID })
 		for _, c := range view.Claims[key] {
 			c.SameToken = slices.ContainsFunc(own, c.SharesToken)
 			c.Token, c.EarlierToken = "", ""
 			if foreign(c) && !readable(c.Service) {
-				c.ID, c.Service = proxy.HiddenOwner, proxy.HiddenOwner
+				c.ID, c.Service = portclaim.HiddenOwner, portclaim.HiddenOwner
 			}
 			host.Claims[key] = append(host.Claims[key], c)
 		}

@@ -4,15 +4,15 @@ import (
 	"testing"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestEarlierTokenCoversOnlyItsSocket(t *testing.T) {
-	at := func(id, path, token, earlier string) proxy.Claim {
-		return proxy.Claim{Use: proxy.Use{Role: proxy.Forwards, Host: path}, ID: id, Service: id, Token: token, EarlierToken: earlier}
+	at := func(id, path, token, earlier string) portclaim.Claim {
+		return portclaim.Claim{Use: portclaim.Use{Role: portclaim.Forwards, Host: path}, ID: id, Service: id, Token: token, EarlierToken: earlier}
 	}
-	view := &messages.LocalView{Claims: map[string][]proxy.Claim{"unix": {
+	view := &messages.LocalView{Claims: map[string][]portclaim.Claim{"unix": {
 		at("rotating", "/shared", "old", ""), at("elsewhere", "/other", "old", ""), at("rotated", "/other", "new", ""),
 		at("unrelated", "/shared", "third", ""), at("web", "/shared", "new", "old"),
 	}}}

@@ -29,11 +29,10 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/memory"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/memory"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -216,7 +215,7 @@ func TestPendingCalls(t *testing.T) {
 			}
 			for range 3 { // each is pending only until it is authorized
 				stream := e.connect("a", first(40))
-				actortest.Next[*messages.WatchProxy](t, e.mesh).Deliver(messages.ProxyUpdate{Snapshot: snapshot()})
+				actortest.Next[*proxy.WatchProxy](t, e.mesh).Deliver(proxy.Update{Snapshot: snapshot()})
 				if _, err := stream.Recv(); err != nil {
 					t.Fatalf("a proxy gets %v", err)
 				}
@@ -276,11 +275,11 @@ func TestSlotNeedsPermission(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	connect := func(token, node string) *messages.WatchProxy {
+	connect := func(token, node string) *proxy.WatchProxy {
 		r := first(40)
 		r.Node.Metadata = &structpb.Struct{Fields: map[string]*structpb.Value{"node_name": structpb.NewStringValue(node)}}
 		e.connect(token, r)
-		return actortest.Next[*messages.WatchProxy](t, e.mesh)
+		return actortest.Next[*proxy.WatchProxy](t, e.mesh)
 	}
 	if f := connect("a", "POD"); f.Provisional || f.Node != "pod" {
 		t.Errorf("an authorized stream follows %+v", f)
@@ -292,8 +291,8 @@ func TestSlotNeedsPermission(t *testing.T) {
 	if !early.Provisional {
 		t.Errorf("a stream for an unregistered proxy follows %+v", early)
 	}
-	early.Deliver(messages.ProxyUpdate{Snapshot: snapshot()})
-	if f := actortest.Next[*messages.WatchProxy](t, e.mesh); f.Provisional || early.Until.Err() == nil {
+	early.Deliver(proxy.Update{Snapshot: snapshot()})
+	if f := actortest.Next[*proxy.WatchProxy](t, e.mesh); f.Provisional || early.Until.Err() == nil {
 		t.Errorf("after the registration, the stream follows %+v", f)
 	}
 }
@@ -302,9 +301,9 @@ func TestSlotNeedsPermission(t *testing.T) {
 func TestUnverifiedTokenGetsNothing(t *testing.T) {
 	e := newEnvoys(t)
 	stream := e.connect("a", first(40))
-	follow := actortest.Next[*messages.WatchProxy](t, e.mesh)
+	follow := actortest.Next[*proxy.WatchProxy](t, e.mesh)
 	e.down.Store(true)
-	follow.Deliver(messages.ProxyUpdate{Snapshot: snapshot()})
+	follow.Deliver(proxy.Update{Snapshot: snapshot()})
 	if r, err := stream.Recv(); err == nil {
 		t.Errorf("the proxy gets %s", r.GetTypeUrl())
 	}

@@ -12,12 +12,12 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -41,10 +41,10 @@ func (s *services) watchSnapshots(stream grpc.ServerStream) error {
 	}
 	s.builtInProxies.Add(1)
 	defer s.builtInProxies.Add(-1)
-	updates := make(watch.Latest[messages.ProxyUpdate], 1)
+	updates := make(watch.Latest[proxy.Update], 1)
 	published := new(messages.Published[messages.ProxyStream])
 	published.Publish(&messages.ProxyStream{Connected: time.Now()})
-	s.cfg.Mesh.Tell(&messages.WatchProxy{
+	s.cfg.Mesh.Tell(&proxy.WatchProxy{
 		Until: stream.Context(), ID: wanted.ID, Node: wanted.Node, Service: wanted.Service, Token: secret.Text(secretOf(stream.Context())), Deliver: updates.Put,
 		BuiltIn: published,
 	})

@@ -8,14 +8,14 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // TestAgentWithoutMeshRead runs an API gateway at a client agent whose token is as weak as a node identity.
 func TestAgentWithoutMeshRead(t *testing.T) {
-	updateWith := func(meshPolicy string) (u messages.ProxyUpdate) {
+	updateWith := func(meshPolicy string) (u proxy.Update) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t, true)
 			f.update(func(tx *state.Tx) error {

@@ -5,12 +5,12 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/watch"
-	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -54,7 +54,7 @@ func (a *meshActor) countProxy(c *child, here bool) {
 }
 
 // takesSlot reports whether a stream counts towards this server's share: it belongs to an Envoy that is authorized.
-func takesSlot(f *messages.WatchProxy) bool { return f.Stream != nil && !f.Provisional }
+func takesSlot(f *proxy.WatchProxy) bool { return f.Stream != nil && !f.Provisional }
 
 func (c *child) hasStream() bool {
 	for f := range c.subscribers {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -22,8 +23,8 @@ func TestProvisionalStreamsTakeNoSlot(t *testing.T) {
 		for i := range 10 {
 			stream := &messages.Published[messages.ProxyStream]{}
 			stream.Publish(&messages.ProxyStream{})
-			f.mesh.Tell(&messages.WatchProxy{
-				Until: t.Context(), ID: fmt.Sprint("invented-", i), Node: "nowhere", Stream: stream, Provisional: true, Deliver: func(messages.ProxyUpdate) {},
+			f.mesh.Tell(&proxy.WatchProxy{
+				Until: t.Context(), ID: fmt.Sprint("invented-", i), Node: "nowhere", Stream: stream, Provisional: true, Deliver: func(proxy.Update) {},
 			})
 		}
 		f.watch("pod", "web").want("a real proxy", time.Second, "port 21000")

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -31,7 +31,7 @@ func TestExposedChecks(t *testing.T) {
 			close(last)
 			time.Sleep(time.Second)
 			synctest.Wait()
-			var latest messages.ProxyUpdate
+			var latest proxy.Update
 			for len(w.updates) > 0 {
 				latest = <-w.updates
 			}

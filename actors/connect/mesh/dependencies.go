@@ -10,22 +10,21 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/lib/backoff"
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // dependency is a query that a snapshot depends on. Implementations are comparable, and equal values have the same result. Their
-// type names appear in ProxyUpdate.Unknown; see dependencyName.
+// type names appear in proxy.Update.Unknown; see dependencyName.
 type dependency interface {
 	// watch calls deliver with the result, which is a pointer, and again on every change until ctx is canceled. An error means that
 	// no result is currently available.
@@ -84,7 +83,7 @@ func (dep settingsOf) watch(ctx context.Context, s *source, deliver func(any, er
 		deliver(&wire.ServiceConfigResponse{}, nil)
 		return
 	}
-	args := mesh.SettingsRequest(dep.service)
+	args := wire.SettingsRequest(dep.service)
 	args.Datacenter = s.Datacenter
 	read(ctx, s, s.caller, endpoint.ResolveServiceConfig, args, nil, deliver)
 }

@@ -5,8 +5,8 @@ import (
 	"net"
 	"strconv"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

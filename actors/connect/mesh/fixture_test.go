@@ -14,18 +14,18 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/aclresolver"
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/querycache"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/aclresolver"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/querycache"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -285,17 +285,17 @@ func (f *fixture) publish(token string, services ...*wire.NodeService) {
 // subscriber is one proxy stream.
 type subscriber struct {
 	f       *fixture
-	updates chan messages.ProxyUpdate
+	updates chan proxy.Update
 	end     context.CancelFunc
 }
 
 // watch watches web's proxy, in the catalog if a node is given.
 func (f *fixture) watch(node, token string) *subscriber {
 	ctx, cancel := context.WithCancel(f.Context())
-	w := &subscriber{f, make(chan messages.ProxyUpdate, 1000), cancel}
+	w := &subscriber{f, make(chan proxy.Update, 1000), cancel}
 	stream := &messages.Published[messages.ProxyStream]{}
 	stream.Publish(&messages.ProxyStream{EnvoyVersion: "1.40.0"})
-	f.mesh.Tell(&messages.WatchProxy{Until: ctx, ID: "web-proxy", Node: node, Token: secret.Text(token), Stream: stream, Deliver: func(u messages.ProxyUpdate) { w.updates <- u }})
+	f.mesh.Tell(&proxy.WatchProxy{Until: ctx, ID: "web-proxy", Node: node, Token: secret.Text(token), Stream: stream, Deliver: func(u proxy.Update) { w.updates <- u }})
 	return w
 }
 
@@ -328,7 +328,7 @@ func (w *subscriber) snapshotAfter(delay time.Duration) (snap *proxy.Snapshot) {
 }
 
 // textOfUpdate formats an update: its upstreams with their instance counts, the unknown dependencies, or the error.
-func textOfUpdate(u messages.ProxyUpdate) string {
+func textOfUpdate(u proxy.Update) string {
 	if u.Err != nil {
 		return "error: " + u.Err.Error()
 	}

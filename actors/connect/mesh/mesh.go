@@ -1,7 +1,7 @@
 // Package mesh builds a config snapshot for each proxy and pushes updates to its subscribers: xDS streams and built-in proxies.
 //
 //	grpc ──WatchProxy──▶ mesh ──one child per proxy──▶ watch: local state, servers
-//	     ◀──ProxyUpdate──                     ──GetLeaf──▶ certs
+//	     ◀──proxy.Update─                     ──GetLeaf──▶ certs
 //	local ──published───▶
 //
 // Each child (proxy.go) holds the results of the watches that its snapshot depends on. buildSnapshot (state*.go) is a pure
@@ -31,15 +31,16 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/defaults"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -102,7 +103,7 @@ func New(cfg Config) actor.Producer {
 type proxyKey struct {
 	service      string            // its service ID
 	node         string            // "" if it is registered with this agent
-	token        string            // see messages.WatchProxy
+	token        string            // see proxy.WatchProxy
 	unregistered *wire.NodeService // the definition of an unregistered proxy, which has no ID
 }
 
@@ -110,8 +111,8 @@ type proxyKey struct {
 type child struct {
 	key         proxyKey
 	pid         *actor.PID
-	subscribers map[*messages.WatchProxy]func() bool // each value stops the callback that unsubscribes it
-	service     *wire.NodeService                    // the local registration last sent to the child
+	subscribers map[*proxy.WatchProxy]func() bool // each value stops the callback that unsubscribes it
+	service     *wire.NodeService                 // the local registration last sent to the child
 	token       string
 	checks      []*wire.CheckType // the checks that the proxy exposes
 	counted     bool              // it holds a slot in streamBalance
@@ -122,7 +123,7 @@ type (
 	// unsubscribe reports that a subscriber's context was canceled.
 	unsubscribe struct {
 		key        proxyKey
-		subscriber *messages.WatchProxy
+		subscriber *proxy.WatchProxy
 	}
 	// localChanged reports that this agent's services, checks or tokens have changed.
 	localChanged struct{}
@@ -156,7 +157,7 @@ func (a *meshActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		a.start(ctx)
-	case *messages.WatchProxy:
+	case *proxy.WatchProxy:
 		a.subscribe(ctx, msg)
 		a.scheduleReport(ctx, reportInterval)
 		a.scheduleConfirm(ctx)
@@ -229,9 +230,9 @@ func (a *meshActor) release() {
 }
 
 // subscribe attaches the requester to the proxy's child, starting one if necessary.
-func (a *meshActor) subscribe(ctx actor.Context, msg *messages.WatchProxy) {
+func (a *meshActor) subscribe(ctx actor.Context, msg *proxy.WatchProxy) {
 	if a.stopping {
-		msg.Deliver(messages.ProxyUpdate{Err: messages.ErrUnavailable})
+		msg.Deliver(proxy.Update{Err: messages.ErrUnavailable})
 		return
 	}
 	key := proxyKey{service: msg.ID, node: msg.Node, token: msg.Token.Reveal(), unregistered: msg.Service}
@@ -240,11 +241,11 @@ func (a *meshActor) subscribe(ctx actor.Context, msg *messages.WatchProxy) {
 	}
 	c := a.children[key]
 	if takesSlot(msg) && key.node != "" && (c == nil || !c.counted) && a.balance.full() {
-		msg.Deliver(messages.ProxyUpdate{Err: messages.ErrTooManyProxies})
+		msg.Deliver(proxy.Update{Err: messages.ErrTooManyProxies})
 		return
 	}
 	if c == nil {
-		c = &child{key: key, subscribers: map[*messages.WatchProxy]func() bool{}}
+		c = &child{key: key, subscribers: map[*proxy.WatchProxy]func() bool{}}
 		c.pid = ctx.SpawnPrefix(actor.PropsFromProducer(a.cfg.Guard(func() actor.Actor { return newProxyActor(&a.cfg, key) })), url.PathEscape(msg.ID))
 		ctx.Watch(c.pid)
 		a.children[key], a.byPID[c.pid.Id] = c, c
@@ -257,7 +258,7 @@ func (a *meshActor) subscribe(ctx actor.Context, msg *messages.WatchProxy) {
 }
 
 // count adjusts the stream counts when a stream opens or closes.
-func (a *meshActor) count(c *child, f *messages.WatchProxy, more int) {
+func (a *meshActor) count(c *child, f *proxy.WatchProxy, more int) {
 	if f.BuiltIn != nil {
 		a.builtIn += more
 	}
@@ -321,7 +322,7 @@ func (a *meshActor) end(c *child, err error) {
 		delete(c.subscribers, subscriber)
 		a.count(c, subscriber, -1)
 		forget()
-		subscriber.Deliver(messages.ProxyUpdate{Err: err})
+		subscriber.Deliver(proxy.Update{Err: err})
 	}
 }
 

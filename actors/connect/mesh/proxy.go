@@ -8,11 +8,11 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/dispatch"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // watchTimeout is how long a snapshot waits for pending watches. They then count as unknown, so that an unresponsive datacenter
@@ -21,8 +21,8 @@ const watchTimeout = 3 * time.Second
 
 // Messages to the actor of a proxy.
 type (
-	attach struct{ *messages.WatchProxy }
-	detach struct{ *messages.WatchProxy }
+	attach struct{ *proxy.WatchProxy }
+	detach struct{ *proxy.WatchProxy }
 	// rebalance tells the proxy's xDS streams to move to another server.
 	rebalance  struct{}
 	registered struct { // the local registration
@@ -70,17 +70,17 @@ type proxyActor struct {
 	cancel      context.CancelFunc
 	watches     map[dependency]*activeWatch
 	results     *watchResults
-	latest      messages.ProxyUpdate // the last update delivered
-	unbuilt     bool                 // it repeats an earlier snapshot, because data for a new one is missing
-	due         bool                 // an update message is in the mailbox
-	wait        *time.Timer          // runs for watchTimeout; nil unless a snapshot is held back
-	subscribers map[*messages.WatchProxy]bool
+	latest      proxy.Update // the last update delivered
+	unbuilt     bool         // it repeats an earlier snapshot, because data for a new one is missing
+	due         bool         // an update message is in the mailbox
+	wait        *time.Timer  // runs for watchTimeout; nil unless a snapshot is held back
+	subscribers map[*proxy.WatchProxy]bool
 }
 
 func newProxyActor(cfg *Config, key proxyKey) *proxyActor {
 	a := &proxyActor{
 		cfg: cfg, key: key, source: &source{Config: cfg}, log: cfg.Logger.Named("agent").Named(Name),
-		watches: map[dependency]*activeWatch{}, results: newWatchResults(), subscribers: map[*messages.WatchProxy]bool{},
+		watches: map[dependency]*activeWatch{}, results: newWatchResults(), subscribers: map[*proxy.WatchProxy]bool{},
 	}
 	if key.node != "" {
 		a.source.caller = acl.Token(key.token)
@@ -107,7 +107,7 @@ func (a *proxyActor) Receive(ctx actor.Context) {
 		for f := range a.subscribers {
 			if f.Stream != nil {
 				delete(a.subscribers, f)
-				f.Deliver(messages.ProxyUpdate{Err: messages.ErrTooManyProxies})
+				f.Deliver(proxy.Update{Err: messages.ErrTooManyProxies})
 			}
 		}
 	case *registered:
@@ -257,7 +257,7 @@ func (a *proxyActor) change(ctx actor.Context) {
 // update builds a snapshot, watches its dependencies, and delivers it unless a watch is still pending.
 func (a *proxyActor) update(ctx actor.Context) {
 	own := settings{datacenter: a.cfg.Datacenter, defaultDeny: a.cfg.DefaultDeny, inheritsDefault: a.cfg.Inherited != nil, domains: a.cfg.Domains}
-	next := messages.ProxyUpdate{Snapshot: a.results.buildSnapshot(own, a.key)}
+	next := proxy.Update{Snapshot: a.results.buildSnapshot(own, a.key)}
 	a.syncWatches(ctx, next.Snapshot != nil)
 	if a.latest.Snapshot == nil && next.Snapshot != nil && a.results.awaitsAddresses(next.Snapshot) {
 		next.Snapshot = nil // later snapshots do not wait, because they may revoke an intention

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -23,7 +23,7 @@ func TestProxyErrorsAreReported(t *testing.T) {
 		stream.Publish(&messages.ProxyStream{})
 		until, leave := context.WithCancel(t.Context())
 		defer leave()
-		f.mesh.Tell(&messages.WatchProxy{Until: until, ID: "web-proxy", Stream: stream, Deliver: func(messages.ProxyUpdate) {}})
+		f.mesh.Tell(&proxy.WatchProxy{Until: until, ID: "web-proxy", Stream: stream, Deliver: func(proxy.Update) {}})
 		want := func(when string, after time.Duration, want string) {
 			t.Helper()
 			before := f.reports.Load()

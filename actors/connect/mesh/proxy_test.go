@@ -10,7 +10,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 )
 
 // staggered wraps a proxy's actor. It delivers each watch result at a different time, and counts the snapshot builds.

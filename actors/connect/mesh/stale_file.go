@@ -11,10 +11,10 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/work"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/work"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 // proxiesFile in the data directory lists the local proxies that this agent has configured. Without it, a restarted agent could not

@@ -16,12 +16,12 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -60,7 +60,7 @@ func (s *staleFixture) start(node string) (stream *messages.Published[messages.P
 	until, cancel := context.WithCancel(s.Context())
 	stream = new(messages.Published[messages.ProxyStream])
 	stream.Publish(&messages.ProxyStream{})
-	s.mesh.Tell(&messages.WatchProxy{Until: until, ID: "web-proxy", Node: node, Token: "web", Stream: stream, Deliver: func(u messages.ProxyUpdate) {
+	s.mesh.Tell(&proxy.WatchProxy{Until: until, ID: "web-proxy", Node: node, Token: "web", Stream: stream, Deliver: func(u proxy.Update) {
 		if u.Err != nil {
 			cancel()
 		} else if u.Snapshot != nil && stream.Load().Described.IsZero() {
@@ -204,7 +204,7 @@ func TestWorkingProxyIsNeverReported(t *testing.T) {
 			disconnect()
 			stream := new(messages.Published[messages.ProxyStream])
 			stream.Publish(&messages.ProxyStream{Described: time.Now()})
-			s.mesh.Tell(&messages.WatchProxy{Until: s.Context(), ID: green.ID, Token: "web", Stream: stream, Deliver: func(messages.ProxyUpdate) {}})
+			s.mesh.Tell(&proxy.WatchProxy{Until: s.Context(), ID: green.ID, Token: "web", Stream: stream, Deliver: func(proxy.Update) {}})
 		},
 		"proxy_restart": func(s *staleFixture) {
 			_, disconnect := s.start("")

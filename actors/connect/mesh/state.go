@@ -5,9 +5,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/curves"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/curves"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -128,7 +127,7 @@ func (res *watchResults) register(snap *proxy.Snapshot, key proxyKey) (limits *a
 	snap.Node = own.node
 	snap.Service = cached(res, inputs{own, config}, func() *wire.NodeService {
 		service := *own.service
-		mesh.Complete(&service.Proxy, config)
+		wire.CompleteProxy(&service.Proxy, config)
 		return &service
 	})
 	return config.RateLimits, true

@@ -7,14 +7,13 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // latest returns the latest update after a second, or nil.
-func (w *subscriber) latest() (u *messages.ProxyUpdate) {
+func (w *subscriber) latest() (u *proxy.Update) {
 	time.Sleep(time.Second)
 	synctest.Wait()
 	for len(w.updates) > 0 {

@@ -8,12 +8,11 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -173,7 +172,7 @@ func (res *watchResults) centralSettings(own *localProxy) *wire.ServiceConfigRes
 		*last = resolvedSettings{of: own.service, config: config}
 		return config
 	}
-	before, now := mesh.SettingsRequest(last.of), mesh.SettingsRequest(own.service)
+	before, now := wire.SettingsRequest(last.of), wire.SettingsRequest(own.service)
 	if before.Name != now.Name || before.Mode != now.Mode || before.MeshGateway != now.MeshGateway {
 		return nil
 	}

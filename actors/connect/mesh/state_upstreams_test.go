@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 )
 

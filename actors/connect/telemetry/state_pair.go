@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // maxSubsets limits the subsets of one pair that have traffic in the last hour.

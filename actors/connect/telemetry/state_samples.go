@@ -6,8 +6,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // maxName is the longest name of a service, datacenter, peer or subset, in bytes. It is also the limit for a service identity.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // A new leader has no figures, but the intention audit needs the pairs that are rarely active. So each agent remembers when its proxies saw

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 )
 

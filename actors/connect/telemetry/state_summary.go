@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/telemetry"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 )
 

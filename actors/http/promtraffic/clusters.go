@@ -2,7 +2,7 @@ package promtraffic
 
 import (
 	"github.com/actor-consul/consul/actors/lib/mesh/clusterstats"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // cluster holds the rows of one caller's cluster, by failover position. Position 0 includes the aggregate's own rows.

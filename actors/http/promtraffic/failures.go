@@ -3,8 +3,8 @@ package promtraffic
 import (
 	"slices"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/messages/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 )
 
 // addFailures adds the failures that only Prometheus has to a reported pair, because a callee cannot report requests that never reach

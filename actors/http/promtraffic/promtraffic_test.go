@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // fake is a Prometheus that returns a status and a body.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/clusterstats"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // figure names one value of a cluster. Each row of a result has it in the label "figure". Stats are divided by the period's seconds.

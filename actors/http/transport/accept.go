@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 )
 
 // accept serves the connections of a socket. It returns when the socket fails or is closed.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 )
 
 // bind listens on every address. If one fails, it closes the others.

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 )
 
 // ClientErrors is a rate-limited log of clients that speak TLS to the HTTP port, speak plain

@@ -12,9 +12,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/limits"
-	"github.com/actor-consul/consul/actors/lib/listener"
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/request/limits"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 )
 
 // clients counts the open connections of each client. A request on a connection beyond the

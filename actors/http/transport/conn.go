@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/panics"
+	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
 )
 
 // Conn is a client's connection. It reads requests and answers them, until one comes that

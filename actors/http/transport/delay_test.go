@@ -15,7 +15,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 )
 
 // arrivals sends bytes to a server and leaves the connection open. It returns each response, and the virtual time after which it

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 )
 

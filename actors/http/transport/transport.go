@@ -34,7 +34,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 )
 
 // Config configures a Server.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 func TestOnlyTheMapReadsAllPairs(t *testing.T) {

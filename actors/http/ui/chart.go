@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 )
 
 // The size of a chart's SVG coordinate system. The browser stretches it, so the axis labels are HTML.

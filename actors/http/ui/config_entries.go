@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/actor-consul/consul/messages/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

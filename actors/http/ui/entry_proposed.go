@@ -9,10 +9,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/discoverychain"
 	"github.com/actor-consul/consul/actors/lib/mesh/intentionaudit"
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -3,7 +3,7 @@ package ui
 import (
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 )
 
 // TestSuggestedRules checks that each rule that Explain can suggest is valid.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh/apigateway"
+	"github.com/actor-consul/consul/actors/lib/mesh/apigateway"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/actors/lib/mesh"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/actors/lib/mesh"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

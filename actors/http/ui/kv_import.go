@@ -6,8 +6,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/kvexport"
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
+	"github.com/actor-consul/consul/messages/kvexport"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // meshShapes returns the calls of meshes that are hard to group or to lay out. No two names have a common prefix.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
+	"github.com/actor-consul/consul/messages/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

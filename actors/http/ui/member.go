@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/actor-consul/consul/actors/lib/util/agentversion"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/agentversion"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )

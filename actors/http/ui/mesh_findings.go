@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 )
 
 // meshFindings returns the problems with proxies, gateway routes and peerings, merged with others. It omits objects that the user may not

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/serf/coordinate"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	conditions "github.com/actor-consul/consul/actors/lib/condition"
+	conditions "github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
-	"github.com/actor-consul/consul/messages/mesh/apigateway"
+	"github.com/actor-consul/consul/actors/lib/mesh/apigateway"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/actors/lib/mesh/discoverychain"
 )
 
 // forecast says what will happen to a service's traffic after a change.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/messages/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 )
 
 // maxCompared is how many targets the Routing page compares. Each target that is a different service takes a read.

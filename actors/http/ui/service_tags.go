@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 )
 
 // serviceTagsView lists a service's tags and metadata.

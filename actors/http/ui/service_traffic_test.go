@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/messages/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 func TestTrafficNeverFailsThePage(t *testing.T) {

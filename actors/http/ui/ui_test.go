@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/actors/lib/mesh/discoverychain"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )

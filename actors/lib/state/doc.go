@@ -28,6 +28,6 @@
 // are case-sensitive.
 //
 // The package enforces the rules that keep the tables consistent, with Consul's error
-// texts, which clients match. Package actors/lib/endpoint validates requests before
+// texts, which clients match. Package actors/lib/request/endpoint validates requests before
 // they enter the log.
 package state

@@ -3,7 +3,7 @@ package state
 import (
 	"slices"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // ReplicatedRows returns the rows of every table that a restore must reproduce, by table. It reads the tables and not the snapshot

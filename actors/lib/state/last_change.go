@@ -83,7 +83,7 @@ func (tx *Tx) changedAt(idx uint64, topic Topic, name string) {
 
 // LastChange returns the index of the last write that may have changed the answer about a name. Where this server does not
 // remember the name, that is a later write. The index may then be greater than that of the reply, which counts instead
-// (Env.ChangedAt in actors/lib/endpoint).
+// (Env.ChangedAt in actors/lib/request/endpoint).
 func (q *Queries) LastChange(topic Topic, name string) (idx uint64) {
 	if row := first[lastChange](q.tx, tableLastChanges, byID, string(topic), name); row != nil && name != "" {
 		return row.Index

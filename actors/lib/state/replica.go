@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/actor-consul/consul/actors/lib/state/tables"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

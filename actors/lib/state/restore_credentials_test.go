@@ -3,8 +3,8 @@ package state_test
 import (
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
-	"github.com/actor-consul/consul/actors/lib/operations"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

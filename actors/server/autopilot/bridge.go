@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/serverid"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/rules/serverid"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 )
 
 // send sends the actor the result of one of its goroutines, unless the actor has

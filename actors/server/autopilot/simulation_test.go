@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/peerset"
+	"github.com/actor-consul/consul/actors/lib/rules/peerset"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"

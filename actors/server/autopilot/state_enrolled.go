@@ -3,7 +3,7 @@ package autopilot
 import (
 	"fmt"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/messages"
 )
 

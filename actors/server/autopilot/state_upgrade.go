@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/peerset"
+	"github.com/actor-consul/consul/actors/lib/rules/peerset"
 )
 
 // migrates reports whether servers of a new version replace the others together. The operator says so with

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/peerset"
+	"github.com/actor-consul/consul/actors/lib/rules/peerset"
 	"github.com/actor-consul/consul/messages"
 )
 

@@ -4,7 +4,7 @@
 //	dispatch ──Sync, CreateToken, RevokeToken, Rotate, Remove, GetStatus──▶ issuer ──▶ raft, gossip, audit
 //
 // One worker per term handles one request at a time, so two agents cannot take one name, or a token's last use. All state is in the
-// log, and a new leader continues wherever the last one stopped. The caller checks ACLs. The rules are in actors/lib/enroll.
+// log, and a new leader continues wherever the last one stopped. The caller checks ACLs. The rules are in actors/lib/pki/enroll.
 package issuer
 
 import (
@@ -15,16 +15,16 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/enroll"
-	"github.com/actor-consul/consul/actors/lib/leading"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
-	"github.com/actor-consul/consul/actors/lib/panics"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/leading"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/credentialrpc"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 )
 
 // grantNames returns the names for a client agent's certificate. A server signs its own, so its names are only reserved.

@@ -3,7 +3,7 @@ package issuer
 import (
 	"testing"
 
-	"github.com/actor-consul/consul/messages/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 )
 

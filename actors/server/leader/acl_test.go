@@ -12,13 +12,13 @@ import (
 	"go.uber.org/zap"
 
 	fsm "github.com/actor-consul/consul/actors/catalog"
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/actortest"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/leading"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"github.com/hashicorp/go-memdb"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/actorkit/leading"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/actors/lib/watch"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

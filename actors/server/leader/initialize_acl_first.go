@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-uuid"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )

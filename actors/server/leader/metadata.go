@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/actor-consul/consul/actors/lib/leading"
+	"github.com/actor-consul/consul/actors/lib/actorkit/leading"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

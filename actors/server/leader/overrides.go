@@ -3,8 +3,8 @@ package leader
 import (
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/mesh"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages/mesh"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

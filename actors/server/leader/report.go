@@ -3,7 +3,7 @@ package leader
 import (
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/tick"
+	"github.com/actor-consul/consul/actors/lib/util/tick"
 )
 
 // reportInterval is the time between two reports of the gauges. The in-memory metrics

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // renameGrace is how long gossip may take to report the name under which an agent has registered itself.

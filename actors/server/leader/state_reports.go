@@ -3,7 +3,7 @@ package leader
 import (
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/healthtag"
+	"github.com/actor-consul/consul/actors/lib/rules/healthtag"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/watch"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/watch"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

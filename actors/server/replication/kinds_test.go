@@ -11,9 +11,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry/configentrytest"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
-	"github.com/actor-consul/consul/messages/mesh/configentry/configentrytest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

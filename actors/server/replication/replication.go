@@ -7,7 +7,7 @@
 // The actor works while its server leads a secondary datacenter. One goroutine replicates config entries, and one replicates ACLs. Each
 // reads the primary's data, compares it with the local state by content, and plans the writes (state_entries.go, state_acl.go). A plan
 // uses only ordinary log entries, so servers of Consul and of earlier releases apply it too. Clients' writes go to the primary
-// datacenter (actors/lib/dispatch).
+// datacenter (actors/lib/request/dispatch).
 //
 // Nothing is deleted because of a response that lacks what the replication token may not read. Before the first comparison deletes or
 // replaces anything, a snapshot is saved (bridge_backup.go).
@@ -25,16 +25,16 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/condition"
-	"github.com/actor-consul/consul/actors/lib/endpoint"
-	"github.com/actor-consul/consul/actors/lib/leading"
-	"github.com/actor-consul/consul/actors/lib/logfield"
-	"github.com/actor-consul/consul/actors/lib/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/leading"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/actorkit/work"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/actors/lib/work"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/ask"
-	"github.com/actor-consul/consul/messages/lib/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/acl"
-	"github.com/actor-consul/consul/actors/lib/aclresolver"
+	"github.com/actor-consul/consul/actors/lib/request/aclresolver"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

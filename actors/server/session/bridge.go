@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/leading"
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/actorkit/leading"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

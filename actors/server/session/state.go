@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

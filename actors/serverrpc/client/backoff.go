@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 )
 
 // The pause before the next connection to a server that refuses connections. The first refusal

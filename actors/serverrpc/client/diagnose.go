@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/actors/lib/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/platform"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/outbound"
+	"github.com/actor-consul/consul/actors/lib/util/outbound"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
-	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // A Dialer opens connections to port 8300 of servers, with or without TLS.

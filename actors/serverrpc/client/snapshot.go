@@ -10,7 +10,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages/archive"
 	"github.com/actor-consul/consul/messages/wire"

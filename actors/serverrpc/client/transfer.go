@@ -7,9 +7,9 @@ import (
 	"net"
 	"net/http"
 
-	"github.com/actor-consul/consul/actors/lib/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/util/grpc"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
-	"github.com/actor-consul/consul/messages/lib/grpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/tick"
+	"github.com/actor-consul/consul/actors/lib/util/tick"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/tick"
+	"github.com/actor-consul/consul/actors/lib/util/tick"
 )
 
 // revocationInterval is how often an idle RevocableConn checks its certificate.

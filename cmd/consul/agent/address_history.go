@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/cmd/consul/address"
-	"github.com/actor-consul/consul/messages/lib/durable"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/util/spool"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/cmd/consul/datadir"
-	"github.com/actor-consul/consul/messages/lib/spool"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // Files in the data directory.

@@ -18,11 +18,11 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/util/durable"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cloud/discover"
 	"github.com/actor-consul/consul/cmd/consul/config"
-	"github.com/actor-consul/consul/messages/lib/durable"
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 	"github.com/actor-consul/consul/supervisor"
 )

@@ -11,7 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/supervisor"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/go-metrics"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/tick"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
+	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/cmd/consul/config"
-	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
 // metricsInterval is how long the agent collects metrics before it shows them, as in Consul.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/go-metrics"
 
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 )
 
 // recentMetrics is a sink for /v1/agent/metrics: it has the metrics of the present interval, and of the one before. Its

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/go-metrics"
 
-	"github.com/actor-consul/consul/messages/lib/metric"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 )
 
 // TestRecentMetrics sends random metrics to the sink and to that of go-metrics, which must show the same.

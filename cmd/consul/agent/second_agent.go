@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 	"github.com/actor-consul/consul/cmd/consul/cloud/discover"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/cmd/consul/datadir"

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/supervisor"
 )
 

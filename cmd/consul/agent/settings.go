@@ -10,7 +10,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/cmd/consul/version"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/keyname"
+	"github.com/actor-consul/consul/messages/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 	"github.com/actor-consul/consul/supervisor"
 )

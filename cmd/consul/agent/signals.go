@@ -13,7 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/supervisor"
 )

@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/go-metrics/datadog"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/throttle"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/throttle"
 	"github.com/actor-consul/consul/cmd/consul/config"
-	"github.com/actor-consul/consul/messages/lib/backoff"
 )
 
 // remoteSinks returns the sinks that send metrics to servers. They connect in the background. As in Consul, only a DogStatsD name

@@ -7,7 +7,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
 // net/http passes each HTTP/2 frame between several goroutines. With a spare thread, each handoff wakes that thread, and frames are

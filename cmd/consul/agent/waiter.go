@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/backoff"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // waiter holds back the start of an agent that first needs a response from the servers.

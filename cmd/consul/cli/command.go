@@ -16,7 +16,7 @@ import (
 	hcli "github.com/hashicorp/cli"
 	"github.com/posener/complete"
 
-	"github.com/actor-consul/consul/messages/lib/nearest"
+	"github.com/actor-consul/consul/actors/lib/util/nearest"
 )
 
 // UI is where a command writes its output.

@@ -1,6 +1,6 @@
 package cli
 
-import "github.com/actor-consul/consul/messages/lib/spool"
+import "github.com/actor-consul/consul/actors/lib/util/spool"
 
 // Console is the UI of a long-running command, which must keep working when the reader of its output stalls. Output and Info never
 // block. Warn and Error wait for a limited time, which keeps the two streams in order. Call Flush before the command returns.

@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/actor-consul/consul/messages/lib/durable"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 )
 
 // ReplaceFile calls write with a new temporary file, syncs that to disk and renames it to

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // Choice is the value of a flag that accepts a few words, in upper or lower case.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/redirect"
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/redirect"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // NewAPIClient is api.NewClient, except that package textfile reads the token, CA, certificate and key files, and that a

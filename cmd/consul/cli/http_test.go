@@ -18,7 +18,7 @@ import (
 
 	hcli "github.com/hashicorp/cli"
 
-	"github.com/actor-consul/consul/messages/lib/platform"
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 )
 
 func newTestHTTPCommand(args ...string) (*HTTPCommand, bool) {

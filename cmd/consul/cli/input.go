@@ -8,8 +8,8 @@ import (
 	"os"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/config"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // ReadObject reads a file that has one object in HCL or JSON, or standard input if path is -.

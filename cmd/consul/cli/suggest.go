@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/nearest"
+	"github.com/actor-consul/consul/actors/lib/util/nearest"
 )
 
 // synonyms groups the verbs that users try in place of each other.

@@ -10,7 +10,7 @@ import (
 
 	hcli "github.com/hashicorp/cli"
 
-	"github.com/actor-consul/consul/messages/lib/nearest"
+	"github.com/actor-consul/consul/actors/lib/util/nearest"
 )
 
 // subcommands returns, sorted, the last words of the commands directly below a group.

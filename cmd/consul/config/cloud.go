@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // CloudQuery is an entry of retry_join that asks a provider for the addresses of agents, such as

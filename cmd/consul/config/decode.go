@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // enterpriseText is Consul's warning for a key of Consul Enterprise.

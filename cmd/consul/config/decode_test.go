@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 )
 
 // lines splits an expected text into lines. It returns nil for "".

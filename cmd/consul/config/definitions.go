@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/definition"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

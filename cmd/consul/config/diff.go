@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/plural"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/actors/lib/util/plural"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // Effect is the effect of a reload on a changed key.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // tagName is the struct tag that connects a field to a key: `config:"name"`. On a field of a struct type, the name is that

@@ -2,8 +2,8 @@ package config
 
 import (
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
-	"github.com/actor-consul/consul/messages/definition"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
 )
 
 // ignoredFields warns of the fields of services and bootstrap config entries that have no effect.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/keyname"
+	"github.com/actor-consul/consul/messages/keyname"
 )
 
 // Use is a set of flags that say how the agent treats a key.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // Limits for a source, checked before it is parsed.

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // public returns a copy of the configuration without secrets. Everything that shows configuration values reads this copy:

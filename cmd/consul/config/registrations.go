@@ -8,10 +8,10 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/actor-consul/consul/actors/lib/unknownfield"
+	"github.com/actor-consul/consul/actors/lib/rules/definition"
+	"github.com/actor-consul/consul/actors/lib/rules/unknownfield"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/definition"
-	"github.com/actor-consul/consul/messages/lib/keyname"
+	"github.com/actor-consul/consul/messages/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

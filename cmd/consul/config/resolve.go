@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
+	defs "github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
-	defs "github.com/actor-consul/consul/messages/definition"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	policies "github.com/actor-consul/consul/actors/lib/defaults"
+	policies "github.com/actor-consul/consul/actors/lib/rules/defaults"
 )
 
 // acl checks the settings of access control, and turns it on where older keys ask for it.

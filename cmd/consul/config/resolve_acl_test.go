@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	policies "github.com/actor-consul/consul/actors/lib/defaults"
+	policies "github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -5,10 +5,10 @@ import (
 	"reflect"
 	"time"
 
-	policies "github.com/actor-consul/consul/actors/lib/defaults"
+	policies "github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/cmd/consul/address"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // SecretFiles holds the paths of files that contain the gossip key and the agent's tokens. Each key is the name of the secret's

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 )
 
 // SecureSource is the origin of the settings that secure stands for.

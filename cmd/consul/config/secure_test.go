@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 )
 
 func TestSecureDefaults(t *testing.T) {

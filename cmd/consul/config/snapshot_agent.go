@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // SnapshotAgent has the settings of the command `consul snapshot agent`: the object snapshot_agent of configuration files. An

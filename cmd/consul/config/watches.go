@@ -8,9 +8,9 @@ import (
 
 	"github.com/hashicorp/consul/api/watch"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/rules/watchplan"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
-	"github.com/actor-consul/consul/messages/watchplan"
 )
 
 // Errors for watches, with Consul's texts.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 var (

@@ -7,8 +7,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
-	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // TestManager starts an agent as systemd does for Type=notify-reload with a watchdog. The agent must report that it is

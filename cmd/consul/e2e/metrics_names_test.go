@@ -11,8 +11,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
-	"github.com/actor-consul/consul/messages/lib/metric"
 )
 
 // everyAgent has the metrics of client agents and servers that dashboards for Consul use. The names are those for
@@ -56,13 +56,13 @@ func TestMetricNames(t *testing.T) {
 	for _, a := range []*agenttest.Agent{server, client} {
 		for name, kind := range families(a, a.HTTPClient()) {
 			if !declares(name, kind) {
-				t.Errorf("%s reports the %s %s, which messages/lib/metric does not declare", a.Name, kind, name)
+				t.Errorf("%s reports the %s %s, which actors/lib/util/metric does not declare", a.Name, kind, name)
 			}
 		}
 	}
 }
 
-// declares reports whether messages/lib/metric has a metric, which Prometheus knows under this name.
+// declares reports whether actors/lib/util/metric has a metric, which Prometheus knows under this name.
 func declares(name, kind string) bool {
 	name, own := strings.CutPrefix(name, "consul_")
 	return !own || slices.ContainsFunc(metric.All(), func(d metric.Declaration) bool {

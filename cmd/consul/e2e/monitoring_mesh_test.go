@@ -12,9 +12,9 @@ import (
 	"github.com/hashicorp/consul/api"
 	"go.yaml.in/yaml/v4"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 var monitoringEnvoy = flag.String("monitoring-envoy", "", "run this Envoy instead of the built-in proxy in TestMonitoring")

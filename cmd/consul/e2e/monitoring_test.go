@@ -23,7 +23,7 @@ import (
 	"github.com/miekg/dns"
 	"go.yaml.in/yaml/v4"
 
-	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 

@@ -12,8 +12,8 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 

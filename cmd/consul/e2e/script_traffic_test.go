@@ -15,8 +15,8 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // trafficCommands returns the commands for scripts that send traffic through the mesh.

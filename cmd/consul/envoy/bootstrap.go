@@ -11,9 +11,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/envoyreport"
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyreport"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // Bootstrap holds the inputs of the bootstrap configuration.

@@ -15,8 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/actor-consul/consul/messages/lib/textfile"
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // WatchCA makes the Envoy that Start runs reload the agent's CA file whenever it is replaced. Envoy does that only for an SDS secret, which

@@ -5,7 +5,7 @@ package envoy
 import (
 	"errors"
 
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
 )
 
 // WatchCA fails, so the bootstrap keeps the current certificates.

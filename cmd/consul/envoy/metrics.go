@@ -13,8 +13,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // Prometheus configures the Prometheus listener. Its address is in Settings.

@@ -3,7 +3,7 @@ package envoy
 import (
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // tagRule extracts a tag from a metric's name. In the pattern, X is one dot-separated segment, and the group (X) is the tag's value.

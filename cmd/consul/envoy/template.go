@@ -8,7 +8,7 @@ import (
 	"strings"
 	"text/template"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // templateArgs holds the values available to envoy_bootstrap_json_tpl, named as in Consul. Strings are JSON-escaped, without the quotes.

@@ -3,7 +3,7 @@ package envoy
 import (
 	"errors"
 
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
 )
 
 // Every local process can read the bootstrap at /config_dump on the admin port. Envoy redacts secrets there, but not headers or gRPC

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
 )
 
 func TestTokenIsASecret(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/mesh/envoyreport"
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyreport"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
 )
 
 const (

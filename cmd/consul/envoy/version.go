@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/actors/lib/mesh"
 )
 
 // versionPattern finds the version in what `envoy --version` prints: "envoy  version: COMMIT/1.40.0/Clean/RELEASE/BoringSSL".

@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/apigateway"
+	"github.com/actor-consul/consul/actors/lib/mesh/extension"
 	"github.com/actor-consul/consul/cmd/consul/version"
-	"github.com/actor-consul/consul/messages/mesh/apigateway"
-	"github.com/actor-consul/consul/messages/mesh/extension"
 )
 
 // enforcedKinds are the config entries with settings that earlier versions skipped, and that proxies now enforce or refuse traffic for.

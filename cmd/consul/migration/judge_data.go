@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/authmethod"
+	"github.com/actor-consul/consul/actors/lib/rules/authmethod"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages/lib/plural"
+	"github.com/actor-consul/consul/actors/lib/util/plural"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

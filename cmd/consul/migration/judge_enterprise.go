@@ -3,8 +3,8 @@ package migration
 import (
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/lib/plural"
+	"github.com/actor-consul/consul/actors/lib/util/plural"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // The answers of Consul Enterprise are those of its documentation and its Go client.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
-	"github.com/actor-consul/consul/messages/lib/plural"
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/util/plural"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/serf/serf"
 
+	"github.com/actor-consul/consul/actors/lib/util/plural"
 	"github.com/actor-consul/consul/cmd/consul/version"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/plural"
 )
 
 // oldest and newest are the versions of Consul whose clusters can be migrated one agent at a time. newest is older than

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/messages/lib/plural"
+	"github.com/actor-consul/consul/actors/lib/util/plural"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

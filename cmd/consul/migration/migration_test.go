@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"go.uber.org/goleak"
 
-	"github.com/actor-consul/consul/actors/lib/authmethod"
+	"github.com/actor-consul/consul/actors/lib/rules/authmethod"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/wire"
 )

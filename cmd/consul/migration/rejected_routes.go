@@ -5,7 +5,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 )
 
 // routeKinds are the config entries that define HTTP routes.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 )
 
 func TestPeeringsAtAMigratedClientAgent(t *testing.T) {

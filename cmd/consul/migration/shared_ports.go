@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"net/netip"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -16,11 +17,11 @@ func reportSharedPorts(c *cluster, nodes []catalogNode) {
 		if !c.earlierNodes[node.Node] {
 			continue
 		}
-		byPort := map[int][]proxy.Claim{}
+		byPort := map[int][]portclaim.Claim{}
 		for _, s := range node.Services {
 			name := s.Proxy.DestinationServiceName
 			for _, use := range proxy.Uses(&wire.Node{}, &wire.NodeService{Kind: wire.ServiceKind(s.Kind), Proxy: s.Proxy}, nil) {
-				if use.Role != proxy.Forwards || use.Port == 0 {
+				if use.Role != portclaim.Forwards || use.Port == 0 {
 					continue
 				}
 				for _, other := range byPort[use.Port] {
@@ -28,7 +29,7 @@ func reportSharedPorts(c *cluster, nodes []catalogNode) {
 						pairs[fmt.Sprintf("%s and %s (%s, port %d)", min(name, other.Service), max(name, other.Service), node.Node, use.Port)] = true
 					}
 				}
-				byPort[use.Port] = append(byPort[use.Port], proxy.Claim{Use: use, Service: name})
+				byPort[use.Port] = append(byPort[use.Port], portclaim.Claim{Use: use, Service: name})
 			}
 		}
 	}

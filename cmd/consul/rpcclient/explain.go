@@ -7,8 +7,8 @@ import (
 	"net"
 	"os"
 
+	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/messages/agentrpc"
-	"github.com/actor-consul/consul/messages/lib/platform"
 )
 
 // elsewhere tells the user how to give another address.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
 )
 
 // environment maps settings to the variables of Vault's own client. The settings of a group belong together: if the CA

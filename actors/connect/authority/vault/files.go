@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // The CA configuration names files on the leader, and any token with operator:write can change it.

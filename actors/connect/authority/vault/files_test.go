@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/messages/lib/redirect"
+	"github.com/actor-consul/consul/actors/lib/util/redirect"
 )
 
 func loginConfig(address, method, param, path string) fields {

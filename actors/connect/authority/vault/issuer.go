@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
 )
 
 // issuer locates this datacenter's certificate in the intermediate path. It is the default issuer, unless another cluster shares the

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/actors/lib/connectca"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // leafRole is the role that signs leaf certificates. It has the same name as in Consul.

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/actor-consul/consul/actors/lib/connectca"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // settings holds the Vault provider's settings.

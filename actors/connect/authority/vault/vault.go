@@ -19,8 +19,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/redirect"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/actors/lib/util/redirect"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/report"
+	"github.com/actor-consul/consul/actors/lib/mesh/report"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 const (

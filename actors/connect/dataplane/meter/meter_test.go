@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/report"
+	"github.com/actor-consul/consul/actors/lib/mesh/report"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 func to(callee string) Key {

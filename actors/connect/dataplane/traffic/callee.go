@@ -1,8 +1,8 @@
 package traffic
 
 import (
-	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh"
+	"github.com/actor-consul/consul/actors/lib/mesh"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // CertHeader identifies the caller to a service.

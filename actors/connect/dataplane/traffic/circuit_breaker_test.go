@@ -3,7 +3,7 @@ package traffic
 import (
 	"testing"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 func TestCircuitBreaker(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/discoverychain"
+	"github.com/actor-consul/consul/actors/lib/mesh/discoverychain"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
-	"github.com/actor-consul/consul/messages/mesh/match"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

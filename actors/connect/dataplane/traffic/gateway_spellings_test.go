@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 )
 
 // A rule with a JWT is followed by an open one. Other spellings of its requests must not reach that one, and all other requests must.

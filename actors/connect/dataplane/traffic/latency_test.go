@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // behavior is how a simulated instance responds.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/actor-consul/consul/messages/mesh/match"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // RateLimiter holds the token buckets for a sidecar's inbound requests.

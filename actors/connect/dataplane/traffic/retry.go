@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/backoff"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
 )
 
 // Outcome is the result of one attempt to send a request.

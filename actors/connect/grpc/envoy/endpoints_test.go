@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // EDS accepts only IP addresses, and Envoy NACKs all endpoints if one has a host name.

@@ -11,10 +11,10 @@ import (
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/envoytype"
-	"github.com/actor-consul/consul/messages/mesh/extension"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoytype"
+	"github.com/actor-consul/consul/actors/lib/mesh/extension"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"github.com/actor-consul/consul/messages/mesh/extension"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/extension"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // localCollector is the cluster name of an OpenTelemetry collector on the proxy's host.

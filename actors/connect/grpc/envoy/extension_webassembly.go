@@ -3,9 +3,9 @@ package envoy
 import (
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/envoytype"
-	"github.com/actor-consul/consul/messages/mesh/extension"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoytype"
+	"github.com/actor-consul/consul/actors/lib/mesh/extension"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // addWasm runs a WebAssembly plugin on the filter chains of its protocol. If strict is set, the other chains refuse traffic.

@@ -17,8 +17,8 @@ import (
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // Filter names, which extensions use to find the filters.

@@ -8,8 +8,8 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	"github.com/actor-consul/consul/messages/mesh/envoytype"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoytype"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,8 +6,8 @@ import (
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // withForwarding returns HTTP filter chains that set the forwarded headers. Connections from trusted proxies get a copy of each chain

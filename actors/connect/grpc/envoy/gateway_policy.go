@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/consul/api"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/actor-consul/consul/messages/mesh/apigateway"
-	"github.com/actor-consul/consul/messages/mesh/envoyversion"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/apigateway"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoyversion"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // deniedText is the response of Envoy's RBAC filter, so a gateway denies a request as a sidecar does.

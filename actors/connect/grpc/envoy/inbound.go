@@ -11,8 +11,8 @@ import (
 	httpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/actor-consul/consul/messages/mesh/envoytype"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoytype"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // publicListenerID is the name prefix of the listener that accepts inbound connections for the service.

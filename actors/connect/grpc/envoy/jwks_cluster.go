@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/mesh/envoytype"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoytype"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 var errNoSystemRoots = errors.New("the agent's host has no system CA certificates to verify the server with: install them and restart the agent")

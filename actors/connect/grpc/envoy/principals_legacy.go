@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

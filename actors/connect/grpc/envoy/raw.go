@@ -10,8 +10,8 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/actor-consul/consul/messages/mesh/envoytype"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/envoytype"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 )
 
 // Escape hatches let users supply an upstream's listener or cluster as Envoy JSON. They apply only if no router, splitter or

@@ -8,8 +8,8 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/mesh/headervalue"
-	"github.com/actor-consul/consul/messages/mesh/routecheck"
+	"github.com/actor-consul/consul/actors/lib/mesh/headervalue"
+	"github.com/actor-consul/consul/actors/lib/mesh/routecheck"
 )
 
 // headerChanges returns the headers to add and to remove. It omits Host, which Envoy would NACK; see rewriteHost.

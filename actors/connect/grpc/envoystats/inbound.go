@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // Field numbers of Prometheus' Summary and Quantile.

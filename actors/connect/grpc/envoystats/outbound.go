@@ -10,7 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/grpc/envoy"
 	"github.com/actor-consul/consul/actors/lib/mesh/clusterstats"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // Field numbers of envoy.service.metrics.v3.StreamMetricsMessage and the Prometheus types in it.

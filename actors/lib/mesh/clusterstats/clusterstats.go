@@ -8,7 +8,7 @@ package clusterstats
 import (
 	"math"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // Stat is the sum of one or more of Envoy's stats.

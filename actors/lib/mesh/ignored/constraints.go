@@ -8,8 +8,8 @@ import (
 
 	"github.com/go-viper/mapstructure/v2"
 
-	"github.com/actor-consul/consul/messages/lib/keyname"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

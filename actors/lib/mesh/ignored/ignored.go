@@ -18,7 +18,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/keyname"
+	"github.com/actor-consul/consul/messages/keyname"
 )
 
 // Header is the HTTP response header that carries a write's warnings, one per line.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/lib/keyname"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/keyname"
 )
 
 // pattern is one path of a row.

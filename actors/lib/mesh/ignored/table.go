@@ -3,7 +3,7 @@ package ignored
 import (
 	"strings"
 
-	"github.com/actor-consul/consul/messages/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 )
 
 // proxies lists the subjects that contain proxy settings.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/actors/lib/mesh"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/plural"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/actors/lib/util/plural"
+	"github.com/actor-consul/consul/messages/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/keyname"
+	"github.com/actor-consul/consul/messages/keyname"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

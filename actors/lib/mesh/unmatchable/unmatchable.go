@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"golang.org/x/net/http/httpguts"
 
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 )
 
 // Check knows how the proxies normalize requests.

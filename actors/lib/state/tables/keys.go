@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // keySize is up to which size a key needs no memory of its own while it is looked up.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // profile has the settings of a profile in the files that AWS's programs share.

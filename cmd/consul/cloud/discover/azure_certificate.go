@@ -19,8 +19,8 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 	"golang.org/x/crypto/pkcs12"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 // assertionLifetime is the validity of a client assertion, as in Microsoft's libraries.

@@ -20,7 +20,7 @@ import (
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"net/http"
 	"net/url"
 
-	"github.com/actor-consul/consul/messages/lib/redirect"
-	"github.com/actor-consul/consul/messages/lib/secret"
-	"github.com/actor-consul/consul/messages/lib/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/redirect"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // apiClient returns a client for an API server. The user may be nil, or have no certificate.

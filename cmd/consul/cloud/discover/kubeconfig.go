@@ -17,8 +17,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cloud/fetch"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // serviceAccount is the folder in which a pod finds its token and the authority of the API server.

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/backoff"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/actors/lib/util/backoff"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 const (

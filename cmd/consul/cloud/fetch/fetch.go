@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/actor-consul/consul/messages/lib/redirect"
+	"github.com/actor-consul/consul/actors/lib/util/redirect"
 )
 
 // Client is the default HTTP client for requests that carry credentials.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/nearest"
+	"github.com/actor-consul/consul/actors/lib/util/nearest"
 )
 
 // anonymousTokenID is the accessor ID of the token that a request without a token uses.

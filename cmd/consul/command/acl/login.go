@@ -10,10 +10,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/authmethod"
+	"github.com/actor-consul/consul/actors/lib/rules/authmethod"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/durable"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -18,8 +18,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/authmethod"
-	"github.com/actor-consul/consul/actors/lib/oidcstate"
+	"github.com/actor-consul/consul/actors/lib/rules/authmethod"
+	"github.com/actor-consul/consul/actors/lib/rules/oidcstate"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/wire"
 )

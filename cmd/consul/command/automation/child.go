@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/child"
+	"github.com/actor-consul/consul/actors/lib/util/child"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/lockclaim"
+	"github.com/actor-consul/consul/actors/lib/rules/lockclaim"
 )
 
 // lockKeys stores a lock or a semaphore in the official client's format, so that Consul's contenders can take part. Both use the same

@@ -19,8 +19,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/child"
-	"github.com/actor-consul/consul/actors/lib/lockclaim"
+	"github.com/actor-consul/consul/actors/lib/rules/lockclaim"
+	"github.com/actor-consul/consul/actors/lib/util/child"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
 )

@@ -14,11 +14,11 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-hclog"
 
-	"github.com/actor-consul/consul/actors/lib/child"
+	"github.com/actor-consul/consul/actors/lib/rules/watchplan"
+	"github.com/actor-consul/consul/actors/lib/util/child"
+	"github.com/actor-consul/consul/actors/lib/util/spool"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/spool"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
-	"github.com/actor-consul/consul/messages/watchplan"
 )
 
 // watchTypes are the values of -type.

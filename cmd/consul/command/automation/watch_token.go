@@ -8,10 +8,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/rules/watchplan"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/textfile"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
-	"github.com/actor-consul/consul/messages/watchplan"
 )
 
 // lacksToken reports whether the token file is still empty. ACLs would then silently filter the handler's input.

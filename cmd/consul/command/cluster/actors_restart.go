@@ -9,11 +9,11 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/rpcclient"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // A listener that restarts has closed the command's connection, so the command polls it.

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
+	"github.com/actor-consul/consul/actors/lib/util/plural"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/serf/coordinate"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // rttCommand estimates the round-trip time between two nodes.

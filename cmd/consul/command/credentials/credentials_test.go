@@ -14,7 +14,7 @@ import (
 	hcli "github.com/hashicorp/cli"
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 )

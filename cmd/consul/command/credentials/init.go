@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/credentialrpc"
-	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 type initCommand struct {

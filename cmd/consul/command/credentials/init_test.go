@@ -7,7 +7,7 @@ import (
 
 	hcli "github.com/hashicorp/cli"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 )
 
 func TestInit(t *testing.T) {

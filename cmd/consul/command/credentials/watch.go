@@ -9,10 +9,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/credentialrpc"
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/kvexport"
+	"github.com/actor-consul/consul/messages/kvexport"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // kvImportCommand sets keys from JSON or YAML.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/kvexport"
+	"github.com/actor-consul/consul/messages/kvexport"
 )
 
 // parseExport returns the keys in the output of "consul kv export" or of GET /v1/kv/?recurse.

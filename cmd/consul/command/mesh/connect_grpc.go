@@ -17,8 +17,8 @@ import (
 	"github.com/go-viper/mapstructure/v2"
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/envoy"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -20,12 +20,12 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/agent"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/handover"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 	"github.com/actor-consul/consul/supervisor"
 )
 

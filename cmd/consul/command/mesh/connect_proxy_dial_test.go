@@ -16,7 +16,7 @@ import (
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 

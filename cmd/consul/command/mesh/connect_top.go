@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // topRefresh is how often `connect top` redraws a terminal.

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 const someTraffic = `{"Since": "2026-03-04T05:00:00Z", "Now": "2026-03-04T05:10:00Z", "Seconds": 60, "Pairs": [

@@ -13,9 +13,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/display"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry/display"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )

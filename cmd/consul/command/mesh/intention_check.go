@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/consul/api"
 	"golang.org/x/term"
 
+	"github.com/actor-consul/consul/actors/lib/mesh"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/hashicorp/consul/api"
 	"golang.org/x/net/http/httpguts"
 
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/match"
+	"github.com/actor-consul/consul/actors/lib/mesh"
+	"github.com/actor-consul/consul/actors/lib/mesh/match"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 const (

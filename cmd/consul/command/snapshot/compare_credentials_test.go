@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/enroll"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 )

@@ -9,8 +9,8 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // EncryptedExtension follows the usual extension in the name of an encrypted archive.

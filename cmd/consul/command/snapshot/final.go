@@ -14,9 +14,9 @@ import (
 	"filippo.io/age"
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/platform"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/platform"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // fencePoll and fenceDial together are shorter than the shortest election timeout.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/plural"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/archive"
-	"github.com/actor-consul/consul/messages/lib/plural"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

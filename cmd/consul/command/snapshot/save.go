@@ -14,9 +14,9 @@ import (
 	"filippo.io/age"
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/archive"
-	"github.com/actor-consul/consul/messages/lib/durable"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

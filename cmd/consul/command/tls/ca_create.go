@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 )
 

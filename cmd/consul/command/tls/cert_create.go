@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 )
 
 // tlsCertCreateCommand creates a certificate for an agent, or for a client of agents.

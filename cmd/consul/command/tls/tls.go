@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/durable"
 )
 
 func newTLSCommand(ui cli.UI) cli.Command {

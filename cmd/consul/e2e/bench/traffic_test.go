@@ -20,12 +20,12 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh/report"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	"github.com/actor-consul/consul/messages/mesh/telemetry/report"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 var (

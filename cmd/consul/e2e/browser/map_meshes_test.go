@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // The example meshes have a line for each caller: "CALLER CALLEE:RATE[:FAULT] …". RATE is per second. FAULT is a percentage of errors,

@@ -16,10 +16,10 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	reporting "github.com/actor-consul/consul/actors/lib/mesh/report"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
-	reporting "github.com/actor-consul/consul/messages/mesh/telemetry/report"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 const exampleNode = "elm"

@@ -24,7 +24,7 @@ import (
 
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
-	"github.com/actor-consul/consul/messages/mesh/telemetry"
+	"github.com/actor-consul/consul/messages/telemetry"
 )
 
 // callInterval is the time between two calls from one caller to one callee.

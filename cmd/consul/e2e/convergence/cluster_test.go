@@ -18,7 +18,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/healthstream/streamtest"
+	"github.com/actor-consul/consul/actors/lib/request/healthstream/streamtest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/network"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"

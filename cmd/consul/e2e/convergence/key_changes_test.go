@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/endpoint/keystest"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint/keystest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/messages/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/healthstream/streamtest"
+	"github.com/actor-consul/consul/actors/lib/request/healthstream/streamtest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/oidctest"
+	"github.com/actor-consul/consul/actors/lib/rules/oidctest"
 )
 
 // startProvider starts an OIDC provider that every server of the primary datacenter reaches at the same loopback URL.

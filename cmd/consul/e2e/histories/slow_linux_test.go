@@ -6,8 +6,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/e2e/histories/story"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 const (

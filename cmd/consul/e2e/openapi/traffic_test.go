@@ -25,12 +25,12 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 
 	"github.com/actor-consul/consul/actors/http/openapi/openapitest"
-	"github.com/actor-consul/consul/actors/lib/oidctest"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry/configentrytest"
+	"github.com/actor-consul/consul/actors/lib/rules/oidctest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/meshtest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
-	"github.com/actor-consul/consul/messages/mesh/configentry"
-	"github.com/actor-consul/consul/messages/mesh/configentry/configentrytest"
 )
 
 func TestMain(m *testing.M) { agenttest.Main(m) }

@@ -22,9 +22,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/actor-consul/consul/actors/connect/dataplane"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
 )
 
 // connectionAge is the manual's maximum age of an HTTP connection through a mesh gateway.

@@ -20,8 +20,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/actor-consul/consul/actors/lib/agentca"
-	"github.com/actor-consul/consul/actors/lib/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca"
+	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 

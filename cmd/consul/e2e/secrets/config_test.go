@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/actor-consul/consul/cmd/consul/config"
-	"github.com/actor-consul/consul/messages/lib/secret"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 type object = map[string]any

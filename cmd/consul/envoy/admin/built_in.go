@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
-	"github.com/actor-consul/consul/messages/mesh"
-	"github.com/actor-consul/consul/messages/mesh/proxy"
+	"github.com/actor-consul/consul/actors/lib/mesh"
+	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // BuiltIn is a built-in proxy at an admin address. One process may run several.

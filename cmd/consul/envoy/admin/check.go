@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/messages/lib/identity"
+	"github.com/actor-consul/consul/messages/identity"
 )
 
 // Finding is the result of one check.

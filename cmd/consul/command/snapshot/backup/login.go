@@ -13,9 +13,9 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
-	"github.com/actor-consul/consul/messages/lib/textfile"
 	"github.com/actor-consul/consul/messages/wire"
 )
 

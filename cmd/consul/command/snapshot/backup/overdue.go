@@ -7,8 +7,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // backupAge judges the age of the latest archive, whichever snapshot agent saved it. It belongs to the service's goroutine, so it

@@ -8,9 +8,9 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-hclog"
 
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/command/snapshot"
-	"github.com/actor-consul/consul/messages/lib/wallclock"
 )
 
 // snapshotTime limits the time to save a snapshot, unless the interval is longer. An agent that hangs counts as a failure then.

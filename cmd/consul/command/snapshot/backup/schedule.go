@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/messages/lib/wallclock"
+	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
 // snapshotRetry is the pause after a failure, unless the interval is shorter.

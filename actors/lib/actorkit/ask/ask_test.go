@@ -1,0 +1,85 @@
+package ask_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/messages"
+)
+
+// double asks for twice n.
+type double struct {
+	messages.Asked[int]
+	n int
+}
+
+// doubler answers, answers twice, refuses or does not answer, depending on n.
+func doubler() actor.Actor {
+	return actor.ReceiveFunc(func(ctx actor.Context) {
+		d, ok := ctx.Message().(*double)
+		if !ok {
+			return
+		}
+		switch d.n {
+		case 1:
+			d.Answer(2)
+		case 2:
+			d.Answer(4)
+			d.Answer(5)
+		case 3:
+			d.Refuse(messages.ErrOverloaded)
+		}
+	})
+}
+
+func TestDo(t *testing.T) {
+	tests := []struct {
+		name string
+		n    int
+		want int
+		err  error
+	}{
+		{name: "answered", n: 1, want: 2},
+		{name: "second_answer_is_dropped", n: 2, want: 4},
+		{name: "refused", n: 3, err: messages.ErrOverloaded},
+		{name: "never_answered", n: 4, err: context.DeadlineExceeded},
+	}
+	for _, tt := range tests {
+		t.Run(tt.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys := actortest.System(t)
+				to := actortest.Spawn(t, sys, doubler, "doubler")
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				got, err := ask.Do(ctx, to, &double{n: tt.n})
+				if got != tt.want || !errors.Is(err, tt.err) {
+					t.Errorf("Do = %d, %v; want %d, %v", got, err, tt.want, tt.err)
+				}
+			})
+		})
+	}
+}
+
+func TestActorNotRunning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := actortest.System(t)
+		for name, tt := range map[string]struct {
+			to   ask.Address
+			text string
+		}{
+			"no_address":    {ask.Address{}, "an actor of this agent is not running; try again in a moment"},
+			"never_spawned": {ask.At(sys, sys.NewLocalPID("agent/ghost")), "the ghost actor is not running; try again in a moment"},
+		} {
+			if _, err := ask.Do(t.Context(), tt.to, &double{n: 1}); !errors.Is(err, messages.ErrUnavailable) || err.Error() != tt.text {
+				t.Errorf("%s: err = %v, want %s", name, err, tt.text)
+			}
+		}
+	})
+}

@@ -1,0 +1,23 @@
+// Package mailbox holds the two helpers that every actor's Receive method needs.
+package mailbox
+
+import (
+	"fmt"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"go.uber.org/zap"
+
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+)
+
+// Self returns the address of the running actor. Unlike ctx, goroutines and timers may use it.
+func Self(ctx actor.Context) ask.Address { return ask.At(ctx.ActorSystem(), ctx.Self()) }
+
+// Unhandled is the default branch of Receive. It ignores the framework's lifecycle notifications and logs any other message.
+func Unhandled(log *zap.Logger, msg any) {
+	switch msg.(type) {
+	case *actor.Stopping, *actor.Restarting, *actor.Stopped, *actor.DeadLetterResponse:
+	default:
+		log.Warn("unexpected message", zap.String("type", fmt.Sprintf("%T", msg)))
+	}
+}

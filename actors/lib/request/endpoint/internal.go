@@ -1,0 +1,88 @@
+package endpoint
+
+import (
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// NodeInfo returns a node with its services and checks.
+var NodeInfo = Read[wire.NodeSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeInfo", AnyDC | InReplica, withPeers(nodeInfo)}
+
+func nodeInfo(env *Env, args *wire.NodeSpecificRequest, reply *wire.IndexedNodeDump) error {
+	idx, dump := env.catalog().NodeInfo(env.Watch, args.Node)
+	if len(dump) == 0 {
+		env.changedWith(state.DeletedNode, args.Node)
+	}
+	reply.Index, reply.Dump = idx, visibleDump(env, &reply.QueryMeta, dump, nil)
+	return nil
+}
+
+// NodeDump returns all nodes with their services and checks.
+var NodeDump = Read[wire.DCSpecificRequest, wire.IndexedNodeDump]{"Internal.NodeDump", AnyDC, withPeers(nodeDump)}
+
+func nodeDump(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedNodeDump) error {
+	filter, err := compile[*wire.NodeInfo](env, args.Filter)
+	if err != nil {
+		return err
+	}
+	idx, dump := env.catalog().NodeDump(env.Watch)
+	reply.Index, reply.Dump = idx, visibleDump(env, &reply.QueryMeta, dump, filter)
+	if args.PeerName == "" {
+		idx, dump = env.View.Imported("").NodeDump(env.Watch)
+		reply.Index, reply.ImportedDump = max(reply.Index, idx), visibleImports(env, &reply.QueryMeta, dump, filter)
+	}
+	return nil
+}
+
+// visibleDump returns the nodes that the caller may read, without their hidden services and checks, if they then match the filter.
+// It changes the dump, which was made for this request alone.
+func visibleDump(env *Env, meta *wire.QueryMeta, dump wire.NodeDump, filter *Filter[*wire.NodeInfo]) wire.NodeDump {
+	canRead := func(a acl.Rights, n *wire.NodeInfo) bool { return a.Allows(acl.NodeRead(n.Node)) }
+	for _, n := range dump {
+		if canRead(env.rights(), n) {
+			n.Services = visible(env, meta, n.Services, canReadService)
+			n.Checks = visible(env, meta, n.Checks, canReadCheck)
+		}
+	}
+	return selected(env, meta, dump, canRead, filter.condition())
+}
+
+// ServiceDump returns every instance of every service with its node and checks.
+var ServiceDump = Read[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{"Internal.ServiceDump", AnyDC, withPeers(serviceDump)}
+
+func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNodesWithGateways) error {
+	filter, err := compile[wire.CheckServiceNode](env, args.Filter)
+	if err != nil {
+		return err
+	}
+	var kind *wire.ServiceKind
+	if args.UseServiceKind {
+		kind = &args.ServiceKind
+	}
+	reply.Index, reply.Nodes = env.catalog().ServiceDump(env.Watch, kind)
+	reply.Nodes = selected(env, &reply.QueryMeta, reply.Nodes, canReadInstance, filter.condition())
+	if args.PeerName != "" {
+		return nil
+	}
+	if kind == nil {
+		index, imported := env.View.Imported("").ServiceDump(env.Watch, nil)
+		reply.Index, reply.ImportedNodes = max(reply.Index, index), visibleImports(env, &reply.QueryMeta, imported, filter)
+	}
+	index, gateways := env.View.AllGatewayServices(env.Watch)
+	reply.Index = max(reply.Index, index)
+	reply.Gateways = visible(env, &reply.QueryMeta, gateways, canReadGatewayService)
+	return nil
+}
+
+// CatalogOverview counts the nodes, services and checks by their health.
+var CatalogOverview = Read[wire.DCSpecificRequest, wire.CatalogSummary]{"Internal.CatalogOverview", AnyDC, catalogOverview}
+
+func catalogOverview(env *Env, _ *wire.DCSpecificRequest, reply *wire.CatalogSummary) error {
+	if err := env.may(acl.OperatorRead); err != nil {
+		return err
+	}
+	_, dump := env.View.NodeDump(env.Watch)
+	*reply = *wire.Overview(dump)
+	return nil
+}
