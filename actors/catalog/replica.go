@@ -109,7 +109,7 @@ func (r *Replica) Apply(index uint64, change []byte) error {
 	}
 	return r.store.Update(index, time.Now(), func(tx *state.Tx) error {
 		for _, op := range req.Ops {
-			if node, _ := nodeOfOp(op); r.lacks(index, node) {
+			if node := nodeOfOp(op); r.lacks(index, node) {
 				if err := tx.Copy(op); err != nil {
 					return fmt.Errorf("node %s: %w", node, err)
 				}
@@ -119,17 +119,17 @@ func (r *Replica) Apply(index uint64, change []byte) error {
 	})
 }
 
-// nodeOfOp returns the name of the node that an operation concerns, and the ID that it gives to the node, if any.
-func nodeOfOp(op *wire.TxnOp) (name, id string) {
+// nodeOfOp returns the name of the node that an operation concerns.
+func nodeOfOp(op *wire.TxnOp) string {
 	switch {
 	case op.Node != nil:
-		return op.Node.Node.Node, op.Node.Node.ID
+		return op.Node.Node.Node
 	case op.Service != nil:
-		return op.Service.Node, ""
+		return op.Service.Node
 	case op.Check != nil:
-		return op.Check.Check.Node, ""
+		return op.Check.Check.Node
 	}
-	return "", ""
+	return ""
 }
 
 // lacks reports whether a node was loaded before a change.

@@ -43,8 +43,7 @@ func (r *ReplicaChangesRequest) RequestDatacenter() string { return r.Datacenter
 
 // ReplicaChanges holds changes in order, and their indexes. Index is that of the last one.
 //
-// With a Digest, each entry is a transaction of unconditional operations that hold the rows as the server has stored them.
-// Servers of earlier releases send no Digest, and their entries are the requests from the log.
+// Each entry is a transaction of unconditional operations that hold the rows as the server has stored them.
 type ReplicaChanges struct {
 	// TooOld reports that the server cannot continue from MinQueryIndex. The client must start again with a
 	// ReplicaSnapshotRequest.

@@ -189,8 +189,6 @@ func (r *reader) requestChanges(ctx context.Context) (*wire.ReplicaChanges, erro
 	leaders, err := request(false)
 	switch {
 	case err != nil || leaders.TooOld || !first.Differs || !hearsLeader(&first.QueryMeta):
-	case leaders.Digest == 0: // the leader runs an earlier release, and has compared nothing
-		return first, nil
 	case !r.disputed:
 		r.disputed = true
 		metric.ReplicaMismatch.Add(1)

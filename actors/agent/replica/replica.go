@@ -74,7 +74,6 @@ type Copy interface {
 	Load(index uint64, pages []*wire.ReplicaSnapshot) error
 	Reserve(token string)
 	Apply(index uint64, change []byte) error
-	Replay(index uint64, request []byte) error
 	Publish()
 	Drop()
 	Index() uint64
@@ -134,7 +133,6 @@ type replicaActor struct {
 	index      uint64 // of the last applied change
 	newestPage uint64 // before this index, the copy mixes states and has no digest that a server knows
 	digest     uint64 // of the copy after the actor's last write; 0: there is no copy
-	unverified bool   // the last response had no digest, so the copy may differ from the servers' rows in details
 
 	failures int // of copies, in a row
 	failedAt time.Time
@@ -241,7 +239,7 @@ func (a *replicaActor) load(msg *update) error {
 	if msg.holder.Reserved {
 		a.cfg.Copy.Reserve(msg.holder.Token)
 	}
-	a.index, a.newestPage, a.digest, a.unverified = msg.index, 0, a.cfg.Copy.Digest(), false
+	a.index, a.newestPage, a.digest = msg.index, 0, a.cfg.Copy.Digest()
 	for _, page := range msg.pages {
 		a.newestPage = max(a.newestPage, page.Index)
 	}
@@ -250,15 +248,12 @@ func (a *replicaActor) load(msg *update) error {
 
 // apply applies changes, and publishes the copy if it then equals the server's catalog.
 func (a *replicaActor) apply(msg *update) (updated, error) {
-	want, apply := msg.changes.Digest, a.cfg.Copy.Apply
-	if want == 0 {
-		apply, a.unverified = a.cfg.Copy.Replay, true
-	}
+	want := msg.changes.Digest
 	for i, index := range msg.changes.Indexes {
 		if index <= a.index {
 			continue
 		}
-		if err := apply(index, msg.changes.Entries[i]); err != nil {
+		if err := a.cfg.Copy.Apply(index, msg.changes.Entries[i]); err != nil {
 			return updated{}, fmt.Errorf("change %d: %w", index, err)
 		}
 		a.index = index
@@ -270,7 +265,6 @@ func (a *replicaActor) apply(msg *update) (updated, error) {
 	case want != 0 && want != a.digest && msg.changes.Scope == 0:
 		return updated{}, errDigest
 	}
-	a.unverified = want == 0
 	a.cfg.Copy.Publish()
 	return updated{published: true, digest: want}, nil
 }
@@ -289,7 +283,7 @@ func (a *replicaActor) discard(reason error, floor uint64) {
 	delay := backoff.Random(a.failures, max(reloadMin, time.Duration(a.cfg.Copy.Nodes())*reloadPerNode), reloadMax)
 	a.drop()
 	fields := []zap.Field{zap.Error(reason), zap.Uint64("index", a.index), zap.Duration("retry", delay.Round(time.Millisecond))}
-	if errors.Is(reason, state.ErrRenamed) || a.unverified && errors.Is(reason, errDigest) { // expected, the latter during an upgrade
+	if errors.Is(reason, state.ErrRenamed) { // expected
 		a.log.Info("reloading the catalog; DNS queries go to the servers until it is loaded", fields...)
 	} else {
 		metric.ReplicaMismatch.Add(1)

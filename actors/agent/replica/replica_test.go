@@ -243,7 +243,7 @@ func TestNarrowedToken(t *testing.T) {
 		s := newServer(t)
 		s.register("a")
 		s.want(t, "with permission", "a:1")
-		s.setDown(wire.RemoteError("Permission denied (rpc: can't find a replica that this token may read)"))
+		s.setDown(wire.RemoteError("Permission denied"))
 		time.Sleep(retryMin)
 		s.want(t, "without permission")
 		s.register("b")

@@ -164,27 +164,3 @@ func TestNewCopyIsNotOlder(t *testing.T) {
 		s.want(t, "reloaded", "a:1", "b:1")
 	})
 }
-
-// TestUpgradeOfServers follows servers that send no digest. Replaying their entries may give the rows other indexes, which
-// is no reason for an alert when a server first sends a digest.
-func TestUpgradeOfServers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := followed(t)
-		s.change(func() {
-			s.tamper = func(c *wire.ReplicaChanges) {
-				c.Digest = 0
-				for i := range c.Indexes {
-					c.Indexes[i]++
-				}
-			}
-		})
-		s.register("c")
-		s.want(t, "without a digest", "a:1", "b:1", "c:1")
-		s.change(func() { s.tamper, s.index = nil, s.index+1; s.store.Advance(s.index) })
-		time.Sleep(maxWait + reloadMin)
-		s.want(t, "with a digest", "a:1", "b:1", "c:1")
-		if s.replica.View().Digest() != s.store.View().Digest() || s.logs.Len() > 0 {
-			t.Errorf("the digests are %d and %d, and the log has %v", s.replica.View().Digest(), s.store.View().Digest(), s.logs.All())
-		}
-	})
-}

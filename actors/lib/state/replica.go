@@ -38,8 +38,7 @@ func hashService(row *nodeService) uint64 { return wire.Hash(identity.Fold(row.N
 
 func hashCheck(c *wire.HealthCheck) uint64 { return wire.Hash(tableChecks, c) }
 
-// encodeEdits returns the edits of a write as a log entry with a transaction. Client agents of earlier releases execute it; the
-// original order and the absence of conditions give them the same rows, apart from indexes.
+// encodeEdits returns the edits of a write as a log entry with a transaction. Its operations are unconditional, and in their original order.
 func encodeEdits(edits []tables.Edit) []byte {
 	req := wire.TxnRequest{ManyMeta: true, Ops: make(wire.TxnOps, len(edits))}
 	for i, e := range edits {

@@ -4,7 +4,6 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
-	"fmt"
 	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
@@ -38,7 +37,7 @@ var ReplicaChanges = Read[wire.ReplicaChangesRequest, wire.ReplicaChanges]{"Repl
 func replicaChanges(env *Env, args *wire.ReplicaChangesRequest, reply *wire.ReplicaChanges) error {
 	scope, filter, err := env.replicaScope(args.Partial)
 	if err != nil {
-		return fmt.Errorf("%w (%s)", err, dropReplica)
+		return err
 	}
 	view, from := env.View, args.MinQueryIndex
 	last, changes, ok := view.ChangesSince(env.Watch, from, replicaBytes)
@@ -120,10 +119,6 @@ func RouteReplicaChanges(view *state.View, args *wire.ReplicaChangesRequest) {
 // readAll lists the permissions to read every node and every service, which a single deny rule takes away. An agent needs them
 // for a replica from which it also answers requests with other tokens.
 var readAll = []acl.Right{acl.NodeReadAll, acl.ServiceReadAll}
-
-// dropReplica is added to the error for an agent that has a replica but may no longer update it. Client agents of earlier releases
-// drop their replica only on an error with these first words. Otherwise they would answer DNS queries from a stale copy forever.
-const dropReplica = "rpc: can't find a replica that this token may read"
 
 // MayCopyCatalog reports whether a caller with these rights may have a complete replica.
 func MayCopyCatalog(rights acl.Rights) bool {
