@@ -5,9 +5,9 @@ import "time"
 // RecordRequest asks for a line in the audit log about a request of the HTTP API that was answered. It has no secrets.
 //
 // From:  http
-// To:    audit
 // Reply: nothing, when the line is written
 type RecordRequest struct {
+	ToAudit
 	Asked[Unit]
 
 	Received  time.Time
@@ -23,9 +23,9 @@ type RecordRequest struct {
 // RecordRequests requests the lines of several HTTP requests in one write.
 //
 // From:  http
-// To:    audit
 // Reply: the number of lines that were written, also with an error
 type RecordRequests struct {
+	ToAudit
 	Asked[int]
 
 	Requests []RecordRequest // they get no replies

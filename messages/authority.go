@@ -5,9 +5,9 @@ import "github.com/actor-consul/consul/messages/wire"
 // ConfigureCA applies a new configuration to the mesh CA. It may rotate the root certificate.
 //
 //	From:  dispatch
-//	To:    authority
 //	Reply: Unit when the configuration is committed. ErrNotLeader unless this server is the leader
 type ConfigureCA struct {
+	ToAuthority
 	Asked[Unit]
 	Config *wire.CAConfiguration // nil: keep the configuration, and generate a new key and root
 }
@@ -15,9 +15,9 @@ type ConfigureCA struct {
 // SignInVault asks Vault to sign a mesh certificate. The sender has validated the CSR and the caller's permissions.
 //
 //	From:  dispatch
-//	To:    authority
 //	Reply: the PEM certificate; a leaf is followed by its issuer. ErrNotLeader unless this server is the leader
 type SignInVault struct {
+	ToAuthority
 	Asked[string]
 	CSR          string // PEM
 	Intermediate bool   // the CSR is for another datacenter's intermediate CA, not for a leaf certificate
@@ -26,9 +26,9 @@ type SignInVault struct {
 // CheckCA asks whether the CA of this datacenter works. With Vault, the check sends requests to it.
 //
 // From:  dispatch
-// To:    authority
 // Reply: the status. ErrNotLeader unless this server leads
 type CheckCA struct {
+	ToAuthority
 	Asked[wire.CAStatus]
 	Cached bool // the result of the last periodic check is enough
 }

@@ -12,9 +12,9 @@ import (
 // settings. If any file or setting is invalid, nothing changes.
 //
 // From:  supervisor
-// To:    certs
 // Reply: CertificatesLoaded, once the certificates are in force
 type LoadCertificates struct {
+	ToCerts
 	Asked[CertificatesLoaded]
 	TLS TLSConfig
 }
@@ -29,9 +29,9 @@ type CertificatesLoaded struct {
 // expires, and after the root certificate was replaced.
 //
 // From:  http, mesh, certs
-// To:    certs
 // Reply: Leaf
 type GetLeaf struct {
+	ToCerts
 	Asked[Leaf]
 	Service, Datacenter string
 	Names               []string    // DNS names that the certificate is for, too
@@ -51,9 +51,9 @@ type GetLeaf struct {
 // in advance, unless it is busy with many others. It renews no certificate for this message.
 //
 // From:  local
-// To:    certs
 // Reply: none
 type PrepareLeaf struct {
+	ToCerts
 	Service, Datacenter string
 	Token               secret.Text // as in GetLeaf
 }
@@ -69,9 +69,9 @@ type Leaf struct {
 // ListLeaves asks for the certificates of services that this agent keeps renewing.
 //
 // From:  http
-// To:    certs
 // Reply: a list, those that expire first at its beginning
 type ListLeaves struct {
+	ToCerts
 	Asked[[]LeafState]
 }
 

@@ -27,6 +27,7 @@
 // sender instead: events for several actors, and the steps that leave.go asks of
 // the actors while the agent leaves. The other files are:
 //
+//	protocols.go  each actor's protocol and marker
 //	lifecycle.go  between the supervisor and every actor: start, failure, reload
 //	asked.go      the answer to a request
 //	published.go  a value that its owner replaces and every goroutine may read
@@ -38,10 +39,11 @@
 // A message is a plain struct, sent as a pointer. The sender must not change the value
 // after it is sent, since the receiver may keep it. The name of a request is a verb
 // (JoinPool), that of an answer or event a past participle (KeyringChanged,
-// MembersChanged). The comment of each message has three lines, which a test requires:
+// MembersChanged). A message embeds the marker of each actor that handles it, such as
+// ToRaft, and sending it to any other actor does not compile. Its comment has two lines,
+// which a test requires:
 //
 //	From:  the packages that send it
-//	To:    the package that receives it
 //	Reply: the value that answers it, or none
 //
 // # Requests from goroutines

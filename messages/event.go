@@ -33,9 +33,9 @@ type EventView struct {
 // Version and LTime.
 //
 // From:  http, invoke
-// To:    event
 // Reply: UserEvent, as it was fired
 type FireEvent struct {
+	ToEvent
 	Asked[UserEvent]
 	Event      UserEvent
 	Datacenter string      // empty: this agent's
@@ -45,9 +45,9 @@ type FireEvent struct {
 // UserEventReceived reports a user event that reached this agent.
 //
 // From:  gossip
-// To:    event
 // Reply: none
 type UserEventReceived struct {
+	ToEvent
 	LTime    uint64 // Serf's Lamport time
 	Name     string
 	Payload  []byte

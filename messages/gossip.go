@@ -290,9 +290,15 @@ const (
 // MembersChanged reports a change in a pool. The new PoolView is published first.
 //
 // From:  gossip
-// To:    raft, leader, autopilot, router, status
 // Reply: none
 type MembersChanged struct {
+	ToAutopilot
+	ToInherit
+	ToLeader
+	ToRaft
+	ToRouter
+	ToStatus
+
 	Pool    Pool
 	Change  MembershipChange
 	Members []Member
@@ -303,18 +309,18 @@ type MembersChanged struct {
 // closed the connection.
 //
 // From:  the connections to servers
-// To:    gossip
 // Reply: none
 type ConnectionLost struct {
+	ToGossip
 	Address string // host:port, as it was dialled
 }
 
 // ForeignServerFound reports that the server at an address belongs to a different cluster than this agent.
 //
 // From:  the connections to servers
-// To:    gossip
 // Reply: none
 type ForeignServerFound struct {
+	ToGossip
 	Address string // host:port, as it was dialled
 	Cluster string // the ID that the server reported
 }
@@ -322,18 +328,18 @@ type ForeignServerFound struct {
 // NameRequested reports that an agent with a valid join token is waiting for a member's name.
 //
 // From:  issuer
-// To:    gossip
 // Reply: none
 type NameRequested struct {
+	ToGossip
 	Node string
 }
 
 // GossipConnAccepted hands over a connection that a server of another datacenter has opened through mesh gateways.
 //
 // From:  serverrpc
-// To:    gossip
 // Reply: none
 type GossipConnAccepted struct {
+	ToGossip
 	Conn     net.Conn
 	Protocol string // GossipPackets or GossipStream
 }
@@ -344,9 +350,9 @@ func (g *GossipConnAccepted) Refuse(error) { _ = g.Conn.Close() }
 // JoinPool asks a pool to contact agents that it may not know yet.
 //
 // From:  http, rpc, raft, router, federation, supervisor
-// To:    gossip
 // Reply: int, the number of agents reached; an error if it is 0
 type JoinPool struct {
+	ToGossip
 	Asked[int]
 	Addresses []string // host, host:port, or name/host:port
 	Replay    bool     // also receive user events from before the join
@@ -356,9 +362,9 @@ type JoinPool struct {
 // ForceLeave asks a pool to change the status of a failed member to left.
 //
 // From:  http, rpc, issuer
-// To:    gossip
 // Reply: Unit
 type ForceLeave struct {
+	ToGossip
 	Asked[Unit]
 	Node  string
 	Prune bool // and remove the member from the pool at once
@@ -422,9 +428,9 @@ const (
 // keys.
 //
 // From:  dispatch (for http, rpc, serverrpc)
-// To:    gossip
 // Reply: KeyringChanged
 type ChangeKeyring struct {
+	ToGossip
 	Asked[KeyringChanged]
 	Verb        KeyringVerb
 	Key         secret.Text // base64; empty with ListKeys
@@ -446,18 +452,18 @@ type KeyringChanged struct {
 // those keys.
 //
 // From:  the actor that fetches the agent's credentials
-// To:    gossip
 // Reply: Unit
 type SyncGossipKeys struct {
+	ToGossip
 	Asked[Unit]
 }
 
 // SetTags changes tags of this agent in the pool.
 //
 // From:  peering, raft
-// To:    gossip
 // Reply: none
 type SetTags struct {
+	ToGossip
 	Set    map[string]string
 	Delete []string
 }
@@ -465,9 +471,9 @@ type SetTags struct {
 // FireUserEvent asks the pool to spread a user event.
 //
 // From:  dispatch, event
-// To:    gossip
 // Reply: Unit
 type FireUserEvent struct {
+	ToGossip
 	Asked[Unit]
 	Name     string
 	Payload  []byte

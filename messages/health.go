@@ -13,10 +13,10 @@ var ErrNoTTL = errors.New("does not have associated TTL")
 // its TTL.
 //
 // From:  http
-// To:    health
 // Reply: Unit, once LocalView shows the result and it is on disk; ErrUnknownCheck,
 // ErrNoTTL
 type ReportCheck struct {
+	ToHealth
 	Asked[Unit]
 	ID     string
 	Status string // passing, warning or critical
@@ -29,18 +29,18 @@ type ReportCheck struct {
 // GetLastPasses asks when each check last showed that its target works.
 //
 // From:  http
-// To:    health
 // Reply: by check ID, the start of the latest probe or the arrival of the latest TTL update, if it passed
 type GetLastPasses struct {
+	ToHealth
 	Asked[map[string]time.Time]
 }
 
 // RegistrationsChanged lists what was registered or deregistered at this agent. The new LocalView is published first.
 //
 // From:  local
-// To:    health
 // Reply: none
 type RegistrationsChanged struct {
+	ToHealth
 	Checks   []string // IDs
 	Services []string // IDs, including those of the checks' old and new services; "" is the node
 }
@@ -49,9 +49,9 @@ type RegistrationsChanged struct {
 // The new LocalView is published first.
 //
 // From:  local
-// To:    health
 // Reply: none
 type ChecksChanged struct {
+	ToHealth
 	// LocalRestarted reports that the local actor has restarted. It may have missed
 	// messages before that.
 	LocalRestarted bool
@@ -61,15 +61,17 @@ type ChecksChanged struct {
 // LocalView is published first.
 //
 // From:  local
-// To:    health
 // Reply: none
 type CheckStatusChanged struct {
+	ToHealth
 	ID string
 }
 
 // ExtendTTL restarts the TTL of a check that has not expired, because an update from its service is waiting for a token lookup.
 //
 // From:  local
-// To:    health
 // Reply: none
-type ExtendTTL struct{ ID string }
+type ExtendTTL struct {
+	ToHealth
+	ID string
+}

@@ -6,9 +6,9 @@ import "time"
 // its progress.
 //
 // From:  cmd (signals), rpc, http
-// To:    leave
 // Reply: LeaveBegun
 type BeginLeave struct {
+	ToLeave
 	Asked[LeaveBegun]
 	Why   string // for the log: "interrupt", "consul leave"
 	Force bool   // leave even if the cluster loses its quorum
@@ -54,9 +54,9 @@ type LeaveProgress struct {
 // stopped.
 //
 // From:  leave
-// To:    supervisor
 // Reply: none
 type LeaveEnded struct {
+	ToSupervisor
 	Report []LeaveProgress // the ended steps, in order
 }
 
@@ -64,9 +64,9 @@ type LeaveEnded struct {
 // supervisor starts the leave again with this request.
 //
 // From:  leave
-// To:    supervisor
 // Reply: none
 type LeaveStarted struct {
+	ToSupervisor
 	Begin BeginLeave // the original request, without its requester
 }
 
@@ -89,9 +89,9 @@ type Step interface {
 // catalog, so that clients are no longer sent here.
 //
 // From:  leave
-// To:    local
 // Reply: StepDone
 type Withdraw struct {
+	ToLocal
 	Step   StepID
 	Budget time.Duration
 }
@@ -100,9 +100,9 @@ type Withdraw struct {
 // waits until that server leads.
 //
 // From:  leave
-// To:    raft
 // Reply: StepDone
 type HandOver struct {
+	ToRaft
 	Step   StepID
 	Budget time.Duration
 }
@@ -110,9 +110,9 @@ type HandOver struct {
 // LeavePeers is the step that removes this server from the raft peer set.
 //
 // From:  leave
-// To:    raft
 // Reply: StepDone
 type LeavePeers struct {
+	ToRaft
 	Step   StepID
 	Budget time.Duration
 	Force  bool // request the removal without polling the other voters
@@ -122,9 +122,9 @@ type LeavePeers struct {
 // list this agent as left, not as failed.
 //
 // From:  leave
-// To:    gossip
 // Reply: StepDone
 type LeavePool struct {
+	ToGossip
 	Step   StepID
 	Budget time.Duration
 }
@@ -133,9 +133,15 @@ type LeavePool struct {
 // flight. The handler actor does the same with the runs of watch handlers.
 //
 // From:  leave
-// To:    dns, handler, http, rpc, serverrpc
 // Reply: StepDone
 type Drain struct {
+	ToDNS
+	ToGRPC
+	ToHandler
+	ToHTTP
+	ToRPC
+	ToServerRPC
+
 	Step   StepID
 	Budget time.Duration
 }
@@ -143,9 +149,9 @@ type Drain struct {
 // StepDone is the answer to each of the steps above.
 //
 // From:  the owner of the step
-// To:    leave
 // Reply: none
 type StepDone struct {
+	ToLeave
 	Step StepID
 	Note string // for the user: what was done, or why nothing had to be done
 	Err  error

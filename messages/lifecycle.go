@@ -11,18 +11,17 @@ import (
 // starts the next actor.
 //
 // From:  every actor, to its parent, once after each (re)start
-// To:    supervisor
 // Reply: none
-type Ready struct{}
+type Ready struct{ ToSupervisor }
 
 // StartFailed reports that an actor cannot start, for a reason that a restart does
 // not remove, such as a port that is in use. The agent then does not start or, if it
 // was running, ends.
 //
 // From:  every actor, to its parent
-// To:    supervisor
 // Reply: none
 type StartFailed struct {
+	ToSupervisor
 	Err error // what failed, where, and what to do about it
 }
 
@@ -30,18 +29,18 @@ type StartFailed struct {
 // report. The supervisor then waits longer for it.
 //
 // From:  raft, to its parent, while it reads its log and its state
-// To:    supervisor
 // Reply: none
 type StartAdvanced struct {
+	ToSupervisor
 	Doing string // what the actor does, and how far it is
 }
 
 // ListActors asks for the state of every actor.
 //
 // From:  http, rpc
-// To:    supervisor
 // Reply: []ActorInfo, in start order
 type ListActors struct {
+	ToSupervisor
 	Asked[[]ActorInfo]
 	Tree       bool // also list the supervisor and child actors, each after its parent
 	ChildNames bool // the caller may read all check and service IDs, after which child actors are named
@@ -82,9 +81,9 @@ type ActorInfo struct {
 // RestartActor asks the supervisor to restart an actor as if it had failed.
 //
 // From:  http, rpc
-// To:    supervisor
 // Reply: Unit, once the actor is ready; the error can wrap ErrUnknownActor or ErrNotRestarted
 type RestartActor struct {
+	ToSupervisor
 	Asked[Unit]
 	Name string
 	By   string // the client, for the log
@@ -99,9 +98,9 @@ var (
 // Reload asks the agent to read its configuration again.
 //
 // From:  http, rpc, files, cmd (SIGHUP)
-// To:    supervisor
 // Reply: ReloadReport
 type Reload struct {
+	ToSupervisor
 	Asked[ReloadReport]
 }
 
@@ -120,9 +119,20 @@ type ReloadReport struct {
 // uses those that it needs. The agent starts with such settings, too.
 //
 // From:  supervisor
-// To:    logs, router, gossip, raft, dns, http, local, tokens, handler, files
 // Reply: none
 type Reconfigure struct {
+	ToDNS
+	ToFiles
+	ToGossip
+	ToHandler
+	ToHTTP
+	ToLocal
+	ToLogs
+	ToRaft
+	ToRouter
+	ToRPC
+	ToTokens
+
 	LogLevel  string
 	RetryJoin map[Pool]RetryJoin
 	DNS       DNSConfig

@@ -36,9 +36,9 @@ var (
 // that registering a service again does not make its health flap.
 //
 // From:  http, supervisor
-// To:    local
 // Reply: Unit, once the service is on disk
 type RegisterService struct {
+	ToLocal
 	Asked[Unit]
 	Service *wire.NodeService
 	Checks  []CheckDefinition
@@ -74,9 +74,9 @@ type CheckDefinition struct {
 // UpdateService changes the tags and metadata of a service, and of its sidecar if it shares them. Checks are not affected.
 //
 // From:  http
-// To:    local
 // Reply: Unit, once the change is on disk; ErrUnknownService, ErrInvalidUpdate
 type UpdateService struct {
+	ToLocal
 	Asked[Unit]
 	ID         string
 	Update     wire.ServiceUpdate
@@ -86,9 +86,9 @@ type UpdateService struct {
 // DeregisterService removes a service and its checks.
 //
 // From:  http, health
-// To:    local
 // Reply: Unit, once their files are deleted; ErrUnknownService
 type DeregisterService struct {
+	ToLocal
 	Asked[Unit]
 	ID           string
 	OverdueCheck string          `json:"-"` // set if this check has been critical for too long
@@ -99,9 +99,9 @@ type DeregisterService struct {
 // a check with the same ID, but keeps its status and output.
 //
 // From:  http, supervisor
-// To:    local
 // Reply: Unit, once the check is on disk
 type RegisterCheck struct {
+	ToLocal
 	Asked[Unit]
 	CheckDefinition
 	Token      string          `secret:"text"`
@@ -112,9 +112,9 @@ type RegisterCheck struct {
 // DeregisterCheck removes a check.
 //
 // From:  http
-// To:    local
 // Reply: Unit, once its file is deleted; ErrUnknownCheck
 type DeregisterCheck struct {
+	ToLocal
 	Asked[Unit]
 	ID         string
 	Authorizer LocalAuthorizer `json:"-"`
@@ -124,42 +124,39 @@ type DeregisterCheck struct {
 // catalog, or until an attempt to write it there has failed.
 //
 // From:  http
-// To:    local
 // Reply: Unit
 type AwaitSync struct {
+	ToLocal
 	Asked[Unit]
 }
 
 // ReadOrders makes the agent compare its registrations with the catalog now, because the catalog may have an order or overridden tags for it.
 //
 // From:  event, http
-// To:    local
 // Reply: none
-type ReadOrders struct{}
+type ReadOrders struct{ ToLocal }
 
 // TokensChanged makes the agent sync now, because its new tokens may be allowed to do what the old ones were not.
 //
 // From:  tokens
-// To:    local
 // Reply: none
-type TokensChanged struct{}
+type TokensChanged struct{ ToLocal }
 
 // PoolRejoined reports that this agent is back in the LAN pool after a possible absence, or under a new name. The catalog may have
 // lost its registrations.
 //
 // From:  gossip
-// To:    local
 // Reply: none
-type PoolRejoined struct{}
+type PoolRejoined struct{ ToLocal }
 
 // ReplaceDefinitions replaces the definitions of the configuration files, all in one
 // step. Checks that are defined before and after keep their results. Definitions that
 // are no longer in the files are deregistered.
 //
 // From:  supervisor
-// To:    local
 // Reply: Unit, once LocalView shows the definitions; after an error nothing has changed
 type ReplaceDefinitions struct {
+	ToLocal
 	Asked[Unit]
 	Services []*RegisterService
 	Checks   []*RegisterCheck
@@ -172,9 +169,9 @@ type ReplaceDefinitions struct {
 // that the service is still running.
 //
 // From:  http
-// To:    local
 // Reply: none
 type CheckUpdateDenied struct {
+	ToLocal
 	ID, Status string
 	Token      secret.Text
 	Pending    bool // the token is still being resolved
@@ -184,9 +181,9 @@ type CheckUpdateDenied struct {
 // Expires and keeps the result.
 //
 // From:  health
-// To:    local
 // Reply: Unit, once LocalView has it; ErrUnknownCheck
 type SetCheckStatus struct {
+	ToLocal
 	Asked[Unit]
 	ID     string
 	Status string // passing, warning or critical

@@ -16,10 +16,6 @@ const TraceLevel = zapcore.DebugLevel - 1
 
 // LogEntry is one entry of the log. Its fields hold copies of values, which the code
 // that logged them can no longer change.
-//
-// From:  logs
-// To:    http, rpc, in a LogSubscription or a LogUpdate
-// Reply: none
 type LogEntry struct {
 	Seq    uint64 // number of the entry in this process, from 1; subscribers receive entries in this order
 	Time   time.Time
@@ -45,9 +41,9 @@ func (f LogFilter) Match(e LogEntry) (bool, error) {
 // upwards.
 //
 // From:  http, rpc
-// To:    logs
 // Reply: *LogSubscription
 type SubscribeLogs struct {
+	ToLogs
 	Asked[*LogSubscription]
 	Level LogLevel
 }
@@ -55,18 +51,18 @@ type SubscribeLogs struct {
 // CancelSubscribeLogs ends a subscription whose requester has stopped waiting, and so does not know its ID.
 //
 // From:  http, rpc
-// To:    logs
 // Reply: none
 type CancelSubscribeLogs struct {
+	ToLogs
 	Request *SubscribeLogs
 }
 
 // UnsubscribeLogs ends a subscription.
 //
 // From:  http, rpc
-// To:    logs
 // Reply: none
 type UnsubscribeLogs struct {
+	ToLogs
 	ID uint64
 }
 

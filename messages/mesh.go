@@ -16,9 +16,9 @@ var ErrTooManyProxies = errors.New("this server has too many xDS streams open, p
 // ListProxies asks for the proxies that get their configuration from this agent.
 //
 // From:  http
-// To:    mesh
 // Reply: a list, sorted by ID
 type ListProxies struct {
+	ToMesh
 	Asked[[]ConnectedProxy]
 }
 
@@ -54,9 +54,9 @@ type ProxyNACK struct {
 // RecordProxyErrors stores an agent's proxy errors on the leader, replacing its previous report.
 //
 //	From:  dispatch
-//	To:    mesh
 //	Reply: an acknowledgement
 type RecordProxyErrors struct {
+	ToMesh
 	Asked[struct{}]
 	Agent  string
 	Errors []wire.ProxyError
@@ -65,8 +65,8 @@ type RecordProxyErrors struct {
 // ListProxyErrors asks the leader for the proxy errors that agents have recently reported.
 //
 //	From:  dispatch
-//	To:    mesh
 //	Reply: a new list, sorted by agent
 type ListProxyErrors struct {
+	ToMesh
 	Asked[[]wire.ProxyError]
 }

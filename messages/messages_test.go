@@ -16,14 +16,19 @@ import (
 func TestDocs(t *testing.T) {
 	messages := 0
 	eachStruct(t, func(at token.Position, name, doc string, st *ast.StructType) {
+		if at.Filename == "protocols.go" {
+			return
+		}
 		if !strings.HasPrefix(doc, name+" ") && !regexp.MustCompile(`^(A|An|The) `+name+`\b`).MatchString(doc) {
 			t.Errorf("%s: the comment of %s does not begin with its name", at, name)
 		}
 		if !asked(st) && !strings.Contains(doc, "From:") {
 			return
 		}
-		messages++
-		for _, want := range []string{"From:", "To:", "Reply:"} {
+		if messages++; len(receivers(st)) == 0 {
+			t.Errorf("%s: %s embeds no marker from protocols.go", at, name)
+		}
+		for _, want := range []string{"From:", "Reply:"} {
 			if !strings.Contains(doc, want) {
 				t.Errorf("%s: the comment of %s lacks %q", at, name, want)
 			}
@@ -43,13 +48,13 @@ func TestFiles(t *testing.T) {
 		text, _, _ := strings.Cut(rest, "\n")
 		return text
 	}
-	eachStruct(t, func(at token.Position, name, doc string, _ *ast.StructType) {
+	eachStruct(t, func(at token.Position, name, doc string, st *ast.StructType) {
 		file := strings.TrimSuffix(at.Filename, ".go")
 		if !strings.Contains(doc, "From:") || file == "lifecycle" {
 			return
 		}
 		actor := regexp.MustCompile(`\b` + file + `\b`)
-		from, to := line(doc, "From:"), line(doc, "To:")
+		from, to := line(doc, "From:"), strings.Join(receivers(st), ", ")
 		fromHere := actor.MatchString(from) && (file == "leave" || strings.Contains(to, ","))
 		if !actor.MatchString(to) && !fromHere {
 			t.Errorf("%s: %s is for %s: it belongs in the file of that actor", at, name, strings.TrimSpace(to))
@@ -72,6 +77,16 @@ func TestPackages(t *testing.T) {
 			t.Errorf("doc.go does not list messages/%s", e.Name())
 		}
 	}
+}
+
+// receivers returns the names of the actors whose markers a struct embeds.
+func receivers(st *ast.StructType) (names []string) {
+	for _, f := range st.Fields.List {
+		if id, ok := f.Type.(*ast.Ident); ok && len(f.Names) == 0 && strings.HasPrefix(id.Name, "To") {
+			names = append(names, strings.ToLower(id.Name[len("To"):]))
+		}
+	}
+	return names
 }
 
 func asked(st *ast.StructType) bool {

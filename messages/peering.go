@@ -8,9 +8,9 @@ import (
 // EstablishPeering asks to redeem a peering token's secret at the peer, and to store the peering.
 //
 //	From:  dispatch
-//	To:    peering
 //	Reply: Unit when the peering is stored. Its stream opens afterwards
 type EstablishPeering struct {
+	ToPeering
 	Asked[Unit]
 	Peering *wire.Peering
 	Secret  secret.Text
@@ -19,9 +19,9 @@ type EstablishPeering struct {
 // ServePeer hands over a stream that a peer has opened.
 //
 //	From:  grpc
-//	To:    peering
 //	Reply: Unit when the stream should end. An error is either ErrNotLeader, with the stream unused, or the status for the peer
 type ServePeer struct {
+	ToPeering
 	Asked[Unit]
 	Open   *wire.PeerOpen // the first message
 	Stream PeerStream

@@ -195,11 +195,11 @@ func (s *RaftStatus) IsReplaying() bool { return s != nil && s.Replaying != nil 
 // ApplyEntry asks to commit an entry to the log and to apply it.
 //
 // From:  dispatch (for http, rpc, serverrpc, leader, local), leader, session
-// To:    raft
 // Reply: Applied. An error means that the entry was not applied. Only after
 // ErrLeadershipLost, ErrLogUnwritable, ErrCrashed or the requester's own deadline is
 // this unknown
 type ApplyEntry struct {
+	ToRaft
 	Asked[Applied]
 	Entry []byte // a type byte and msgpack, as package wire encodes them
 	Term  uint64 // if not 0, the entry is rejected with ErrNotLeader in any other term
@@ -216,9 +216,9 @@ type Applied struct {
 // Requests that arrive at the same time share one round of messages.
 //
 // From:  dispatch
-// To:    raft
 // Reply: ReadIndex
 type ConfirmLeader struct {
+	ToRaft
 	Asked[ReadIndex]
 }
 
@@ -246,9 +246,9 @@ type RaftConfiguration struct {
 // GetRaftConfiguration asks for the newest peer set that this server knows.
 //
 // From:  autopilot, dispatch, http, serverrpc
-// To:    raft
 // Reply: RaftConfiguration
 type GetRaftConfiguration struct {
+	ToRaft
 	Asked[RaftConfiguration]
 }
 
@@ -256,9 +256,9 @@ type GetRaftConfiguration struct {
 // leader can do this. It changes a vote only if a quorum of the new peer set responds.
 //
 // From:  autopilot
-// To:    raft
 // Reply: Unit
 type PutPeer struct {
+	ToRaft
 	Asked[Unit]
 	Server RaftServer
 }
@@ -267,9 +267,9 @@ type PutPeer struct {
 // a voter only if a quorum of the others responds.
 //
 // From:  autopilot, dispatch, serverrpc
-// To:    raft
 // Reply: Unit
 type RemovePeer struct {
+	ToRaft
 	Asked[Unit]
 	ID    string
 	Force bool // the server exits in any case, so also remove it if that lowers the quorum
@@ -279,18 +279,18 @@ type RemovePeer struct {
 // other servers that want to leave no longer count on this one.
 //
 // From:  leave
-// To:    raft
 // Reply: Unit
 type PrepareLeave struct {
+	ToRaft
 	Asked[Unit]
 }
 
 // TransferLeadership asks the leader to transfer leadership to another server.
 //
 // From:  autopilot, dispatch
-// To:    raft
 // Reply: Unit, once another server leads
 type TransferLeadership struct {
+	ToRaft
 	Asked[Unit]
 	ID, Address string // empty: the server with the most complete log
 }
@@ -301,10 +301,10 @@ type TransferLeadership struct {
 // log.
 //
 // From:  http
-// To:    raft
 // Reply: RecoveryPlan; with Confirm, once the new peer set is in force here; after an
 // error it is not
 type RecoverPeers struct {
+	ToRaft
 	Asked[RecoveryPlan]
 	Confirm bool
 }
@@ -334,9 +334,9 @@ type RecoveryServer struct {
 // TakeSnapshot asks for a raft snapshot now.
 //
 // From:  tests
-// To:    raft
 // Reply: Unit
 type TakeSnapshot struct {
+	ToRaft
 	Asked[Unit]
 }
 
@@ -344,9 +344,9 @@ type TakeSnapshot struct {
 // everything that is acknowledged when the request arrives. Any server can do this.
 //
 // From:  dispatch
-// To:    raft
 // Reply: *SnapshotSaved
 type SaveSnapshot struct {
+	ToRaft
 	Asked[*SnapshotSaved]
 }
 
@@ -370,11 +370,11 @@ type SnapshotSaved struct {
 // read.
 //
 // From:  dispatch
-// To:    raft
 // Reply: SnapshotRestored, once a quorum has the state. An error means that nothing
 // has changed. Only after ErrLeadershipLost, ErrLogUnwritable, ErrCrashed or the
 // requester's own deadline is this unknown
 type RestoreSnapshot struct {
+	ToRaft
 	Asked[SnapshotRestored]
 	Archive io.Reader
 }
@@ -387,6 +387,13 @@ type SnapshotRestored struct {
 	UndoFile string
 }
 
+// RaftEvent is a message that the raft actor sends to its subscribers.
+type RaftEvent interface{ raftEvent() }
+
+func (*StateRestored) raftEvent()     {}
+func (*LeadershipChanged) raftEvent() {}
+func (*NewLeader) raftEvent()         {}
+
 // StateRestored reports that a snapshot has replaced the state. Either an operator
 // has restored it, or the leader has sent it to this server, which was too far
 // behind. The new state may lack what this agent and its members have written. It is
@@ -396,17 +403,28 @@ type SnapshotRestored struct {
 // all the changes that it lacks, and it copies the whole catalog again.
 //
 // From:  raft, replica
-// To:    leader, local
 // Reply: none
-type StateRestored struct{}
+type StateRestored struct {
+	ToLeader
+	ToLocal
+}
 
 // LeadershipChanged reports that this server has become the leader, or has lost
 // leadership. The new RaftStatus is published first.
 //
 // From:  raft
-// To:    leader, session, autopilot, replication
 // Reply: none
 type LeadershipChanged struct {
+	ToAuthority
+	ToAutopilot
+	ToFederation
+	ToIssuer
+	ToLeader
+	ToPeering
+	ToReplication
+	ToSession
+	ToTelemetry
+
 	Leading bool
 	Term    uint64
 }
@@ -414,9 +432,19 @@ type LeadershipChanged struct {
 // NewLeader reports that the peer set has another leader, or none.
 //
 // From:  raft
-// To:    leader, session, autopilot, replication, local
 // Reply: none
 type NewLeader struct {
+	ToAuthority
+	ToAutopilot
+	ToFederation
+	ToIssuer
+	ToLeader
+	ToLocal
+	ToPeering
+	ToReplication
+	ToSession
+	ToTelemetry
+
 	ID, Address string // empty if no leader is known
 	Term        uint64
 }
@@ -425,9 +453,9 @@ type NewLeader struct {
 // before its term, so that its state is complete.
 //
 // From:  leader
-// To:    raft
 // Reply: none
 type LeaderReady struct {
+	ToRaft
 	Term uint64
 }
 
@@ -436,9 +464,9 @@ type LeaderReady struct {
 // not running or fails on the message, the connection is closed.
 //
 // From:  serverrpc
-// To:    raft
 // Reply: none
 type RaftConnAccepted struct {
+	ToRaft
 	Conn net.Conn
 }
 
@@ -449,9 +477,9 @@ func (r *RaftConnAccepted) Refuse(error) { _ = r.Conn.Close() }
 // it is applied here.
 //
 // From:  leader
-// To:    raft
 // Reply: Unit
 type Barrier struct {
+	ToRaft
 	Asked[Unit]
 }
 
@@ -459,8 +487,8 @@ type Barrier struct {
 // have failed. Unlike Barrier, it writes nothing.
 //
 // From:  dispatch, peering
-// To:    raft
 // Reply: Unit
 type AwaitEntries struct {
+	ToRaft
 	Asked[Unit]
 }

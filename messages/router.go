@@ -21,9 +21,9 @@ type Routes struct {
 // prefers other servers.
 //
 // From:  dispatch, the connection pool
-// To:    router
 // Reply: none
 type ServerFailed struct {
+	ToRouter
 	Datacenter string
 	Address    string // host:port
 }
@@ -31,16 +31,18 @@ type ServerFailed struct {
 // ServerSlow reports that a call to a datacenter is taking long. The router then probes the servers in use.
 //
 // From:  dispatch
-// To:    router
 // Reply: none
-type ServerSlow struct{ Datacenter string }
+type ServerSlow struct {
+	ToRouter
+	Datacenter string
+}
 
 // FindServer asks for a server that responds to a probe. Only probes that begin after the request count.
 //
 // From:  dispatch
-// To:    router
 // Reply: the server's index in Among, or -1
 type FindServer struct {
+	ToRouter
 	Asked[int]
 	Among       []Server // all in one datacenter
 	NeedsLeader bool     // the server must also know a leader

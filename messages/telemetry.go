@@ -8,9 +8,9 @@ import (
 // proxy for its service. A report without samples shows that the proxy is measuring.
 //
 //	From:  grpc
-//	To:    telemetry
 //	Reply: none
 type RecordTraffic struct {
+	ToTelemetry
 	Node, ID string // the proxy's registration
 	Service  string // the service that the proxy represents, or the gateway's name
 	Samples  []telemetry.Sample

@@ -91,9 +91,9 @@ func (AgentTokens) Format(f fmt.State, _ rune) { _, _ = fmt.Fprint(f, "<hidden>"
 // SetAgentToken replaces one of the agent's own tokens. The empty secret removes it.
 //
 // From:  http
-// To:    tokens
 // Reply: Unit, once the token is in force and, if tokens are persisted, on disk
 type SetAgentToken struct {
+	ToTokens
 	Asked[Unit]
 	Use    TokenUse
 	Secret secret.Text

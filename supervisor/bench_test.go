@@ -35,7 +35,7 @@ func BenchmarkDispatchers(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			sys := actortest.System(b)
 			pid := sys.Root.Spawn(actor.PropsFromProducer(guarded(echoActor, zap.NewNop(), new(activity)), actor.WithDispatcher(dispatcher)))
-			to := ask.At(sys, pid)
+			to := ask.At[any](sys, pid)
 			b.ReportAllocs()
 			for b.Loop() {
 				if _, err := ask.Do(b.Context(), to, &echo{}); err != nil {

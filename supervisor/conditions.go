@@ -18,7 +18,7 @@ type instanceReplaced struct{ name string }
 
 // forgetOnRestart wraps a child's producer. The producer runs between two instances, so its message reaches the root after the old
 // instance's conditions and before the new instance's.
-func forgetOnRestart(root ask.Address, c child) actor.Producer {
+func forgetOnRestart(root ask.Own, c child) actor.Producer {
 	restarted := false
 	return func() actor.Actor {
 		if restarted {

@@ -13,8 +13,9 @@ import (
 	"github.com/actor-consul/consul/messages"
 )
 
-// divide is a typed request: its reply is an int. A real one belongs in package messages.
+// divide is a typed request: its reply is an int. A real one belongs in package messages, and embeds its receiver's marker.
 type divide struct {
+	messages.ToSelf
 	messages.Asked[int]
 	By int
 }
@@ -50,7 +51,7 @@ func Example_actor() {
 		panic(err)
 	}
 
-	address := ask.At(system, system.NewLocalPID(path("divider")))
+	address := ask.At[any](system, system.NewLocalPID(path("divider")))
 	for _, by := range []int{2, 2, 0, 2} {
 		fmt.Println(ask.Do(ctx, address, &divide{By: by}))
 	}

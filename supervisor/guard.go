@@ -85,7 +85,10 @@ func suspendMailbox(ctx actor.Context) {
 
 // checkResponsive is answered by the guard of each actor, which shows that the actor handles
 // its messages.
-type checkResponsive struct{ messages.Asked[messages.Unit] }
+type checkResponsive struct {
+	messages.ToSelf
+	messages.Asked[messages.Unit]
+}
 
 // crash makes the actor that receives it fail. Only tests send it, to show that the agent
 // survives the failure of each actor.

@@ -46,7 +46,7 @@ func TestGuardLetsParentsDecide(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &parentActor{}
 		sys := actortest.System(t)
-		addr := actortest.Spawn(t, sys, guarded(func() actor.Actor { return f }, zap.NewNop(), new(activity)), "family")
+		addr := actortest.Spawn[any](t, sys, guarded(func() actor.Actor { return f }, zap.NewNop(), new(activity)), "family")
 		for range 30 { // more often than the framework allows by default
 			addr.Tell(&forward{&crash{"boom"}})
 			time.Sleep(time.Millisecond)

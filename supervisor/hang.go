@@ -158,7 +158,7 @@ type rejectingMailbox struct {
 // PostUserMessage implements actor.Mailbox. It never drops a message whose sender would not find out.
 func (m *rejectingMailbox) PostUserMessage(msg any) {
 	if m.rejecting.Load() {
-		if request, ok := msg.(awaitedRequest); ok && request.Expected() {
+		if request, ok := actor.UnwrapEnvelopeMessage(msg).(awaitedRequest); ok && request.Expected() {
 			request.Refuse(fmt.Errorf("the %s actor is hung; see `consul actors`: %w", m.name, messages.ErrUnavailable))
 			return
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/catalog"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
-	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -20,7 +19,7 @@ type raftRole struct {
 	id     string
 	fsm    *catalog.FSM
 	status *messages.Published[messages.RaftStatus]
-	raft   ask.Address
+	raft   ask.Address[messages.Raft]
 }
 
 // serverRole returns nil on a client agent.
@@ -28,7 +27,7 @@ func (b *builder) serverRole() serverRole {
 	if !b.cfg.Server {
 		return nil
 	}
-	return &raftRole{id: b.cfg.Node.ID, fsm: b.fsm, status: &b.raft, raft: b.address(raft.Name)}
+	return &raftRole{id: b.cfg.Node.ID, fsm: b.fsm, status: &b.raft, raft: b.address(toRaft, Name)}
 }
 
 func (s *raftRole) restoring() bool { return s.fsm.Restoring() }

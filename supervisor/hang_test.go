@@ -106,7 +106,7 @@ func TestLateSamples(t *testing.T) {
 		a := w.startWith(child{name: "b", produce: testActor{}.produce, onHang: handOverOnHang})
 		w.at("b").Tell(&hang{time.Minute})
 		for range 10 * exitAt {
-			a.root.Tell(&sampleDue{time.Now().Add(-time.Second)})
+			a.root.Unchecked[any]().Tell(&sampleDue{time.Now().Add(-time.Second)})
 			synctest.Wait()
 		}
 		if got := w.events(); !slices.Equal(got, []string{"hung b"}) || role.handOvers.Load() != 0 {

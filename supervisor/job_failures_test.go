@@ -29,7 +29,7 @@ func TestFailingJob(t *testing.T) {
 			}
 			return true
 		})
-		r := condition.Reporter{Supervisor: root.Address(sys), Actor: "leader", Jobs: &condition.Jobs{Explained: b.explainsFailure}}
+		r := condition.Reporter{Supervisor: root.Address[messages.Supervisor](sys), Actor: "leader", Jobs: &condition.Jobs{Explained: b.explainsFailure}}
 		term, endTerm := context.WithCancel(t.Context())
 		attempt := func(times int, err error) {
 			for range times {

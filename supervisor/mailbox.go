@@ -8,8 +8,8 @@ import (
 )
 
 // newMailbox returns a mailbox for the root or one of its children.
-func (r *root) newMailbox(middleware ...actor.MailboxMiddleware) actor.Mailbox {
-	return r.tracer.Mailbox(&drainingMailbox{Mailbox: actor.Unbounded(middleware...)()})
+func newMailbox(middleware ...actor.MailboxMiddleware) actor.Mailbox {
+	return &drainingMailbox{Mailbox: actor.Unbounded(middleware...)()}
 }
 
 // deferredMailbox is a mailbox that accepts messages as soon as the actor's name is

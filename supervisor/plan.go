@@ -3,7 +3,6 @@ package supervisor
 import (
 	"context"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -25,38 +24,52 @@ import (
 //
 // Watch handlers finish just before that. They and other clients can still use the agent, and a service manager that kills it during the
 // wait does not disrupt the cluster. With their budget, the plan and slowStopBudget just fit into the process's 90 s for a stop.
-var leavePlan = []leave.Step{
-	{Name: "redirect gRPC clients to other servers", Owner: "grpc", Budget: 2 * time.Second, Stops: true, Make: drain},
-	{
-		Name: "deregister this agent's services and node", Owner: "local", Budget: 3 * time.Second, Commits: true,
-		Make: func(id messages.StepID, budget time.Duration, _ bool) messages.Step {
-			return &messages.Withdraw{Step: id, Budget: budget}
-		},
-	},
-	{
-		Name: "transfer leadership", Owner: "raft", Budget: 5 * time.Second, Commits: true, Stops: true,
-		Make: func(id messages.StepID, budget time.Duration, _ bool) messages.Step {
-			return &messages.HandOver{Step: id, Budget: budget}
-		},
-	},
-	{
-		Name: "leave the raft peers", Owner: "raft", Budget: 5 * time.Second, Commits: true,
-		Make: func(id messages.StepID, budget time.Duration, force bool) messages.Step {
-			return &messages.LeavePeers{Step: id, Budget: budget, Force: force}
-		},
-	},
-	{Name: "leave the LAN pool", Owner: lanName, Budget: 5 * time.Second, Make: leavePool},
-	{Name: "leave the WAN pool", Owner: wanName, Budget: 5 * time.Second, Ahead: true, Make: leavePool}, // the WAN pool takes ten times as long as the LAN pool
-	{Name: "wait for watch handlers", Owner: "handler", Budget: 25 * time.Second, Stops: true, Make: drain},
-	{Name: "drain DNS queries", Owner: "dns", Budget: 2 * time.Second, Stops: true, Make: drain},
-	{Name: "drain HTTP requests", Owner: "http", Budget: 3 * time.Second, Stops: true, Make: drain},
-	{Name: "drain server RPC requests", Owner: "serverrpc", Budget: 2 * time.Second, Stops: true, Make: drain},
-	{Name: "drain CLI RPC commands", Owner: "rpc", Budget: 2 * time.Second, Stops: true, Make: drain},
+var leavePlan = []plannedStep{
+	step(toGRPC, leave.Step{Name: "redirect gRPC clients to other servers", Budget: 2 * time.Second, Stops: true},
+		func(t leave.Turn) messages.GRPC { return drain(t) }),
+	step(toLocal, leave.Step{Name: "deregister this agent's services and node", Budget: 3 * time.Second, Commits: true},
+		func(t leave.Turn) messages.Local { return &messages.Withdraw{Step: t.Step, Budget: t.Budget} }),
+	step(toRaft, leave.Step{Name: "transfer leadership", Budget: 5 * time.Second, Commits: true, Stops: true},
+		func(t leave.Turn) messages.Raft { return &messages.HandOver{Step: t.Step, Budget: t.Budget} }),
+	step(toRaft, leave.Step{Name: "leave the raft peers", Budget: 5 * time.Second, Commits: true},
+		func(t leave.Turn) messages.Raft {
+			return &messages.LeavePeers{Step: t.Step, Budget: t.Budget, Force: t.Force}
+		}),
+	step(toLAN, leave.Step{Name: "leave the LAN pool", Budget: 5 * time.Second}, leavePool),
+	// The WAN pool takes ten times as long as the LAN pool.
+	step(toWAN, leave.Step{Name: "leave the WAN pool", Budget: 5 * time.Second, Ahead: true}, leavePool),
+	step(toHandler, leave.Step{Name: "wait for watch handlers", Budget: 25 * time.Second, Stops: true},
+		func(t leave.Turn) messages.Handler { return drain(t) }),
+	step(toDNS, leave.Step{Name: "drain DNS queries", Budget: 2 * time.Second, Stops: true},
+		func(t leave.Turn) messages.DNS { return drain(t) }),
+	step(toHTTP, leave.Step{Name: "drain HTTP requests", Budget: 3 * time.Second, Stops: true},
+		func(t leave.Turn) messages.HTTP { return drain(t) }),
+	step(toServerRPC, leave.Step{Name: "drain server RPC requests", Budget: 2 * time.Second, Stops: true},
+		func(t leave.Turn) messages.ServerRPC { return drain(t) }),
+	step(toRPC, leave.Step{Name: "drain CLI RPC commands", Budget: 2 * time.Second, Stops: true},
+		func(t leave.Turn) messages.RPC { return drain(t) }),
+}
+
+// plannedStep is a step whose owner has no address yet.
+type plannedStep struct {
+	leave.Step
+	request func(leave.Turn) any // step has checked that the owner handles it
+}
+
+func step[P any](owner actorName[P], s leave.Step, request func(leave.Turn) P) plannedStep {
+	s.Owner = string(owner)
+	return plannedStep{s, func(t leave.Turn) any { return request(t) }}
 }
 
 // leaveSteps returns the steps whose owners this agent has.
-func (b *builder) leaveSteps() []leave.Step {
-	return slices.DeleteFunc(slices.Clone(leavePlan), func(s leave.Step) bool { return !b.has(s.Owner) })
+func (b *builder) leaveSteps() (steps []leave.Step) {
+	for _, s := range leavePlan {
+		if b.has(s.Owner) {
+			s.Send = leave.To(b.address(actorName[any](s.Owner), leave.Name), s.request)
+			steps = append(steps, s.Step)
+		}
+	}
+	return steps
 }
 
 // plannedSteps describes them for the web interface.
@@ -67,13 +80,11 @@ func (b *builder) plannedSteps() (steps []messages.LeaveProgress) {
 	return steps
 }
 
-func leavePool(id messages.StepID, budget time.Duration, _ bool) messages.Step {
-	return &messages.LeavePool{Step: id, Budget: budget}
+func leavePool(t leave.Turn) messages.Gossip {
+	return &messages.LeavePool{Step: t.Step, Budget: t.Budget}
 }
 
-func drain(id messages.StepID, budget time.Duration, _ bool) messages.Step {
-	return &messages.Drain{Step: id, Budget: budget}
-}
+func drain(t leave.Turn) *messages.Drain { return &messages.Drain{Step: t.Step, Budget: t.Budget} }
 
 // diskLatency estimates how long the servers need for a sync.
 func (b *builder) diskLatency() time.Duration {

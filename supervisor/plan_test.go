@@ -18,7 +18,7 @@ func TestLeaveWaitsLongerOnASlowDisk(t *testing.T) {
 			b := newTestBuilder(t)
 			b.tree()
 			b.raft.Publish(&messages.RaftStatus{Progress: func() messages.RaftProgress { return messages.RaftProgress{DiskLatency: latency} }})
-			address, _ := actortest.Parent(t, actortest.System(t), b.leave(), leave.Name)
+			address, _ := actortest.Parent[messages.Leave](t, actortest.System(t), b.leave(), leave.Name)
 			begun, err := ask.Do(t.Context(), address, &messages.BeginLeave{Force: true})
 			if err != nil {
 				t.Fatal(err)

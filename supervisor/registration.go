@@ -41,7 +41,7 @@ func (a *Agent) AwaitRegistration(ctx context.Context) error {
 
 func (b *builder) registered(ctx context.Context) (bool, error) {
 	if len(b.cfg.LAN.Join) > 0 && len(b.lan.Load().Members) < 2 { // the start only logs a failed join
-		_, err := ask.Do(ctx, b.address(lanName), &messages.JoinPool{Addresses: b.cfg.LAN.Join, Automatic: true})
+		_, err := ask.Do(ctx, b.address(toLAN, Name), &messages.JoinPool{Addresses: b.cfg.LAN.Join, Automatic: true})
 		return false, err
 	}
 	return b.inCatalog(ctx) && !b.awaitsVote(), nil

@@ -75,11 +75,11 @@ func (r *root) reconfigure(ctx actor.Context, msg *configurationLoaded) {
 		return
 	}
 	r.setReloadConditions()
-	var receivers []ask.Address
+	var receivers []ask.Own
 	for i, c := range r.children {
 		if c.reconfigure && r.lifecycle.started[i] {
 			ctx.Send(r.states[i].pid, msg.settings)
-			receivers = append(receivers, ask.At(ctx.ActorSystem(), r.states[i].pid))
+			receivers = append(receivers, ask.At[any](ctx.ActorSystem(), r.states[i].pid))
 		}
 	}
 	log := r.log
@@ -104,7 +104,7 @@ const reconfigureTimeout = 30 * time.Second
 
 // awaitHandled waits until the actors have handled every message that was sent to them before. An actor that has stopped has
 // nothing left to handle.
-func awaitHandled(actors []ask.Address) error {
+func awaitHandled(actors []ask.Own) error {
 	ctx, cancel := context.WithTimeout(context.Background(), reconfigureTimeout)
 	defer cancel()
 	for _, address := range actors {

@@ -225,7 +225,7 @@ func TestRestartForgetsConditions(t *testing.T) {
 						instances++
 						id := name + strconv.Itoa(instances)
 						return actor.ReceiveFunc(func(ctx actor.Context) {
-							reporter := condition.Reporter{Supervisor: ask.At(w.sys, ctx.Parent()), Actor: name}
+							reporter := condition.Reporter{Supervisor: ask.At[messages.Supervisor](w.sys, ctx.Parent()), Actor: name}
 							switch ctx.Message().(type) {
 							case *actor.Started:
 								reporter.Set(id, statusrpc.Condition{Cause: condition.ServiceFileSkipped, Subject: id})

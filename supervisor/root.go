@@ -206,7 +206,7 @@ func (r *root) start(ctx actor.Context, i int) {
 	s.work = work.At(ctx.ActorSystem(), ctx.ActorSystem().NewLocalPID(path(c.name)))
 	props := actor.PropsFromProducer(guarded(forgetOnRestart(mailbox.Self(ctx), c), r.log.Named(c.name).With(logfield.Actor(c.name)), s.activity),
 		actor.WithMailbox(deferMessages(func() actor.Mailbox {
-			return &rejectingMailbox{r.newMailbox(&s.counter), c.name, &s.rejecting}
+			return &rejectingMailbox{newMailbox(&s.counter), c.name, &s.rejecting}
 		})),
 		actor.WithDispatcher(s.dispatcher))
 	r.indexByPID[ctx.Self().Id+"/"+c.name] = i // the child may send messages before SpawnNamed returns
@@ -429,7 +429,7 @@ func (r *root) scheduleRestart(sys *actor.ActorSystem, i int, wait time.Duration
 	s := &r.states[i]
 	s.status.state = messages.ActorRestarting
 	s.status.restarts++
-	self, due := ask.At(sys, r.self(sys)), &restartDue{i, s.status.restarts}
+	self, due := ask.At[any](sys, r.self(sys)), &restartDue{i, s.status.restarts}
 	time.AfterFunc(wait, func() { self.Tell(due) })
 }
 

@@ -25,6 +25,7 @@ import (
 	hraft "github.com/hashicorp/raft"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest/sequence"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
@@ -115,9 +116,9 @@ type instance struct {
 	raft      *messages.Published[messages.RaftStatus]
 	entries   *recordingFSM
 	parent    *actor.PID
-	node      ask.Address
+	node      ask.Address[messages.Raft]
 	nodeSet   chan struct{} // closed when node is set
-	autopilot ask.Address
+	autopilot ask.Address[messages.Autopilot]
 	health    messages.Published[wire.AutopilotState]
 
 	mu    sync.Mutex
@@ -325,7 +326,7 @@ func (sim *simulation) setMember(n int, status messages.MemberStatus) {
 	}[status]
 	for _, inst := range sim.running() {
 		inst.lan.Publish(view)
-		for _, to := range []ask.Address{inst.node, inst.autopilot} {
+		for _, to := range []ask.Own{inst.node.Unchecked[any](), inst.autopilot.Unchecked[any]()} {
 			to.Tell(&messages.MembersChanged{Pool: messages.LAN, Change: change, Members: []messages.Member{sim.hosts[n].member(status)}})
 		}
 	}
@@ -352,14 +353,14 @@ func (h *machine) start() {
 		switch msg := ctx.Message().(type) {
 		case *actor.Started:
 			leader := ctx.Spawn(actor.PropsFromFunc(func(ctx actor.Context) { inst.actAsLeader(ctx.Message()) }))
-			inst.node = ask.At(sim.sys, ctx.SpawnPrefix(actor.PropsFromProducer(raft.New(inst.raftConfig(ask.At(sim.sys, leader)))), "raft"))
+			inst.node = ask.At[messages.Raft](sim.sys, ctx.SpawnPrefix(actor.PropsFromProducer(raft.New(inst.raftConfig(ask.At[messages.LeaderActor](sim.sys, leader)))), "raft"))
 			close(inst.nodeSet)
 		case *messages.Ready:
 			ready <- struct{}{}
 		case *messages.StartFailed:
 			failed <- msg.Err
 		case *spawnAutopilot:
-			msg.done <- ask.At(sim.sys, ctx.SpawnPrefix(actor.PropsFromProducer(autopilot.New(inst.autopilotConfig())), "autopilot"))
+			msg.done <- ask.At[messages.Autopilot](sim.sys, ctx.SpawnPrefix(actor.PropsFromProducer(autopilot.New(inst.autopilotConfig())), "autopilot"))
 		}
 	}), "host")
 	select {
@@ -367,7 +368,7 @@ func (h *machine) start() {
 	case err := <-failed:
 		sim.fatalf("%s does not start: %v", h.id, err)
 	}
-	request := &spawnAutopilot{make(chan ask.Address, 1)}
+	request := &spawnAutopilot{make(chan ask.Address[messages.Autopilot], 1)}
 	sim.sys.Root.Send(inst.parent, request)
 	inst.autopilot = <-request.done
 	<-ready
@@ -375,7 +376,9 @@ func (h *machine) start() {
 	sim.setMember(h.n, messages.MemberAlive)
 }
 
-type spawnAutopilot struct{ done chan ask.Address }
+type spawnAutopilot struct {
+	done chan ask.Address[messages.Autopilot]
+}
 
 // actAsLeader does the work of the leader actor: it waits until all earlier entries are
 // applied, and then reports that the leader is ready.
@@ -392,13 +395,13 @@ func (inst *instance) actAsLeader(msg any) {
 	}
 }
 
-func (inst *instance) raftConfig(leader ask.Address) raft.Config {
+func (inst *instance) raftConfig(leader ask.Address[messages.LeaderActor]) raft.Config {
 	return raft.Config{
 		Logger: zap.NewNop(), Library: hclog.NewNullLogger(),
 		FSM: inst.entries, NodeID: inst.id, Advertise: inst.addr, DataDir: inst.dir, Datacenter: "dc1",
 		RaftConfig:  messages.RaftConfig{BootstrapExpect: sequenceServers, SnapshotThreshold: 100, SnapshotInterval: 5 * time.Second, TrailingLogs: 50},
 		SegmentSize: 64 << 10,
-		Status:      inst.raft, Pool: inst.lan, Leader: leader,
+		Status:      inst.raft, Pool: inst.lan, Subscribers: []ask.Receiver{leader},
 		Dial: inst.dial, Probe: inst.sim.stats,
 		AskPeers: func(_ context.Context, address string) (all []string, err error) {
 			other, err := inst.sim.at(address)
@@ -546,7 +549,7 @@ func (h *machine) leave() {
 		if s.Owner != raft.Name {
 			continue
 		}
-		sim.sys.Root.RequestWithCustomSender(inst.node.PID(), s.Make(messages.StepID(i), s.Budget, false), requester)
+		sim.sys.Root.RequestWithCustomSender(inst.node.PID(), s.request(leave.Turn{Step: messages.StepID(i), Budget: s.Budget}), requester)
 		select {
 		case msg := <-done:
 			sim.logf("%s: %s: %s %v", h.id, s.Name, msg.Note, msg.Err)

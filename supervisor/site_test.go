@@ -148,8 +148,8 @@ func (s *site) tell(name string, msg any) {
 }
 
 // actor returns the address of a child.
-func (a *Agent) actor(name string) ask.Address {
-	return ask.At(a.sys, a.sys.NewLocalPID(path(name)))
+func (a *Agent) actor(name string) ask.Own {
+	return ask.At[any](a.sys, a.sys.NewLocalPID(path(name)))
 }
 
 // actors returns the status of each actor by name.

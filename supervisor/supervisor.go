@@ -46,8 +46,8 @@ func NewSystem(log *slog.Logger) *actor.ActorSystem {
 // Agent is a running tree of actors.
 type Agent struct {
 	sys    *actor.ActorSystem
-	root   ask.Address
-	leave  ask.Address
+	root   ask.Address[messages.Supervisor]
+	leave  ask.Address[messages.Leave]
 	done   chan struct{}
 	result result // valid after done is closed
 
@@ -104,14 +104,14 @@ func startTree(ctx context.Context, sys *actor.ActorSystem, children []child, op
 	ask.DeadLetters(sys) // this stays in place until the process ends, so that requests after the stop get an error, too
 	a := &Agent{sys: sys, done: make(chan struct{}), replacement: func(context.Context) string { return "" }}
 	props := actor.PropsFromProducer(func() actor.Actor { return r },
-		actor.WithMailbox(func() actor.Mailbox { return r.newMailbox() }),
+		actor.WithMailbox(func() actor.Mailbox { return newMailbox() }),
 		actor.WithGuardian(actor.NewOneForOneStrategy(0, 0, actor.DefaultDecider)))
 	pid, err := sys.Root.SpawnNamed(props, Name)
 	if err != nil {
 		return nil, fmt.Errorf("supervisor: %w", err)
 	}
-	a.root = ask.At(sys, pid)
-	a.leave = ask.At(sys, sys.NewLocalPID(path(leave.Name)))
+	a.root = ask.At[messages.Supervisor](sys, pid)
+	a.leave = ask.At[messages.Leave](sys, sys.NewLocalPID(path(leave.Name)))
 	go a.await(ended, opts.onStopped)
 
 	select {
@@ -166,7 +166,7 @@ func (a *Agent) Drain(ctx context.Context, why string) (messages.LeaveBegun, err
 }
 
 // Stop starts to stop the actors in order, without leaving the cluster. It does not wait.
-func (a *Agent) Stop() { a.root.Tell(&stopAgent{}) }
+func (a *Agent) Stop() { a.root.Unchecked[any]().Tell(&stopAgent{}) }
 
 // Done is closed when the agent has ended, for whatever reason. It then writes no more files, unless Err names unfinished work.
 func (a *Agent) Done() <-chan struct{} { return a.done }
@@ -241,4 +241,9 @@ func (a *Agent) Unresponsive(ctx context.Context) []string {
 }
 
 // path returns the ID of a child's PID.
-func path(name string) string { return Name + "/" + name }
+func path(name string) string {
+	if name == Name {
+		return Name
+	}
+	return Name + "/" + name
+}

@@ -29,7 +29,10 @@ type testActor struct {
 }
 
 // echo is a request to a testActor.
-type echo struct{ messages.Asked[string] }
+type echo struct {
+	messages.ToSelf
+	messages.Asked[string]
+}
 
 // hang makes a testActor handle no other message for a time.
 type hang struct{ d time.Duration }
@@ -107,7 +110,9 @@ func (w *testTree) events() []string {
 	return all
 }
 
-func (w *testTree) at(name string) ask.Address { return ask.At(w.sys, w.sys.NewLocalPID(path(name))) }
+func (w *testTree) at(name string) ask.Own {
+	return ask.At[any](w.sys, w.sys.NewLocalPID(path(name))).From(w.sys.NewLocalPID("test"))
+}
 
 // TestStop checks the order in which actors are stopped.
 func TestStop(t *testing.T) {

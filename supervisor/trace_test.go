@@ -18,16 +18,16 @@ import (
 )
 
 // startTraced starts two actors. For each JoinPool, "a" sends "b" a SetTags, and then stays busy for a millisecond.
-func startTraced(t *testing.T) (tracer *msgtrace.Tracer, a ask.Address) {
+func startTraced(t *testing.T) (tracer *msgtrace.Tracer, a ask.Own) {
 	sys := actortest.System(t)
-	a, b := ask.At(sys, sys.NewLocalPID(path("a"))), ask.At(sys, sys.NewLocalPID(path("b")))
+	a, b := ask.At[any](sys, sys.NewLocalPID(path("a"))), ask.At[any](sys, sys.NewLocalPID(path("b")))
 	forward := actor.ReceiveFunc(func(ctx actor.Context) {
 		switch ctx.Message().(type) {
 		case *actor.Started:
 			ctx.Request(ctx.Parent(), &messages.Ready{})
 		case *messages.JoinPool:
 			time.Sleep(time.Microsecond)
-			b.Tell(&messages.SetTags{Set: map[string]string{"secret": "s3cret"}})
+			b.From(ctx.Self()).Tell(&messages.SetTags{Set: map[string]string{"secret": "s3cret"}})
 			time.Sleep(time.Millisecond)
 		}
 	})
@@ -106,24 +106,11 @@ func TestEndedTraceCostsNothing(t *testing.T) {
 	cancel()
 	<-sub.Entries
 	g := guarded(func() actor.Actor { return actor.ReceiveFunc(func(actor.Context) {}) }, zap.NewNop(), &activity{tracer: tracer})()
-	inner := &lastMessage{}
-	mailbox, msg := tracer.Mailbox(inner), &messages.SetTags{}
-	var handling actor.Context = messageContext{msg: msg}
-	allocations := testing.AllocsPerRun(100, func() {
-		mailbox.PostUserMessage(msg)
-		g.Receive(handling)
-	})
-	if allocations > 0 || inner.msg != any(msg) {
-		t.Errorf("a message needs %v allocations, and arrives as %T", allocations, inner.msg)
+	var handling actor.Context = messageContext{msg: &messages.SetTags{}}
+	if allocations := testing.AllocsPerRun(100, func() { g.Receive(handling) }); allocations > 0 {
+		t.Errorf("a message needs %v allocations", allocations)
 	}
 }
-
-type lastMessage struct {
-	actor.Mailbox
-	msg any
-}
-
-func (m *lastMessage) PostUserMessage(msg any) { m.msg = msg }
 
 type messageContext struct {
 	actor.Context

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -186,7 +187,7 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	}
 	pool.Gateways, pool.Cluster, pool.Datacenter = b.gatewayDial(), b.clusterID, cfg.Node.Datacenter
 	pool.Foreign = func(address, cluster string) {
-		b.address(lanName).Tell(&messages.ForeignServerFound{Address: address, Cluster: cluster})
+		b.address(toLAN, shared).Tell(&messages.ForeignServerFound{Address: address, Cluster: cluster})
 	}
 	pool.Retired = b.serverStopping
 	b.pool = client.NewPool(pool)
@@ -207,15 +208,15 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		ACL:            b.aclSettings(),
 		DataDir:        cfg.DataDir,
 		Status:         &b.raft,
-		Raft:           b.address(raft.Name),
+		Raft:           b.address(toRaft, shared),
 		Autopilot:      &b.autopilot,
-		AutopilotActor: b.address(autopilot.Name),
-		GossipLAN:      b.address(lanName),
-		GossipWAN:      b.address(wanName),
-		Sessions:       b.address(session.Name),
-		Authority:      b.address(authority.Name),
-		Backups:        b.address(status.Name),
-		Coordinates:    b.address(coordinate.Name),
+		AutopilotActor: b.address(toAutopilot, shared),
+		GossipLAN:      b.address(toLAN, shared),
+		GossipWAN:      b.address(toWAN, shared),
+		Sessions:       b.address(toSession, shared),
+		Authority:      b.address(toAuthority, shared),
+		Backups:        b.address(toStatus, shared),
+		Coordinates:    b.address(toCoordinate, shared),
 		Features:       b.features(),
 		Secure:         b.has(issuer.Name),
 		FirstTokens:    b.firstTokens(),
@@ -226,7 +227,7 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		Call:           b.pool.Call,
 		Snapshot:       b.pool.Snapshot,
 		Locate:         b.locate,
-		Failed:         b.address(router.Name),
+		Failed:         b.address(toRouter, shared),
 		Conditions:     &b.conditions,
 		ExpectsRestore: b.expectsRestore,
 		Client:         !cfg.Server,
@@ -246,20 +247,20 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 func (b *builder) features() []any {
 	return []any{
 		b.introductions(),
-		operations.NewCredentials(b.address(issuer.Name), b.address(raft.Name)),
-		&operations.Conditions{Actor: b.address(status.Name)},
+		operations.NewCredentials(b.address(toIssuer, shared), b.address(toRaft, shared)),
+		&operations.Conditions{Actor: b.address(toStatus, shared)},
 		new(operations.Logins),
-		&operations.Mesh{Actor: b.address(mesh.Name)},
-		&operations.Orders{Events: b.address(event.Name)},
-		&operations.Peering{Actor: b.address(peering.Name), Streams: &b.peerStreams},
-		&operations.Telemetry{Actor: b.address(telemetry.Name)},
+		&operations.Mesh{Actor: b.address(toMesh, shared)},
+		&operations.Orders{Events: b.address(toEvent, shared)},
+		&operations.Peering{Actor: b.address(toPeering, shared), Streams: &b.peerStreams},
+		&operations.Telemetry{Actor: b.address(toTelemetry, shared)},
 	}
 }
 
 // connectionLost tells the gossip pools that a connection to a server has ended.
 func (b *builder) connectionLost(address string) {
-	for _, pool := range []string{lanName, wanName} {
-		b.address(pool).Tell(&messages.ConnectionLost{Address: address})
+	for _, pool := range []actorName[messages.Gossip]{toLAN, toWAN} {
+		b.address(pool, shared).Tell(&messages.ConnectionLost{Address: address})
 	}
 }
 
@@ -273,7 +274,7 @@ func (b *builder) serverStopping(address string) {
 	for dc, servers := range routes.Servers {
 		for _, s := range servers {
 			if b.locate(dc, s.Addr.String()) == address {
-				b.address(router.Name).Tell(&messages.ServerFailed{Datacenter: dc, Address: s.Addr.String()})
+				b.address(toRouter, shared).Tell(&messages.ServerFailed{Datacenter: dc, Address: s.Addr.String()})
 			}
 		}
 	}
@@ -302,15 +303,6 @@ func (b *builder) start(ctx context.Context, tree []child) (*Agent, error) {
 		a.lan, a.replacement, a.registered, a.gossipCalls = &b.lan, b.awaitReplacement, b.registered, &b.gossipCalls
 	}
 	return a, err
-}
-
-// address returns the address of an actor, whether it has started or not. If the tree
-// does not have the actor, the address is empty.
-func (b *builder) address(name string) ask.Address {
-	if !b.has(name) {
-		return ask.Address{}
-	}
-	return ask.At(b.sys, b.sys.NewLocalPID(path(name)))
 }
 
 // logger returns the logger of an actor.
@@ -361,16 +353,16 @@ func (b *builder) has(name string) bool {
 // reads the current state when it starts.
 func (b *builder) tree() []child {
 	all := []child{
-		{name: logs.Name, purpose: logs.Purpose, policy: oneForOne, build: b.logs, reconfigure: true},
+		{name: logs.Name, purpose: logs.Purpose, policy: oneForOne, build: b.logs},
 		{name: catalog.Name, purpose: catalog.Purpose, policy: noRestart, build: b.catalog, served: b.appliedEntries},
 		{name: certs.Name, purpose: certs.Purpose, policy: oneForOne, build: b.certs},
-		{name: tokens.Name, purpose: tokens.Purpose, policy: oneForOne, build: b.agentTokens, reconfigure: true},
+		{name: tokens.Name, purpose: tokens.Purpose, policy: oneForOne, build: b.agentTokens},
 		{name: serverrpc.Name, purpose: serverrpc.Purpose, policy: oneForOne, build: b.serverRPC, served: b.served.serverRPC.Load},
-		{name: router.Name, purpose: router.Purpose, policy: oneForOne, build: b.router, reconfigure: true},
-		{name: wanName, purpose: wanPurpose, policy: oneForOne, build: b.gossipWAN, reconfigure: true},
-		{name: lanName, purpose: lanPurpose, policy: oneForOne, build: b.gossipLAN, reconfigure: true, onHang: handOverOnHang},
+		{name: router.Name, purpose: router.Purpose, policy: oneForOne, build: b.router},
+		{name: wanName, purpose: wanPurpose, policy: oneForOne, build: b.gossipWAN},
+		{name: lanName, purpose: lanPurpose, policy: oneForOne, build: b.gossipLAN, onHang: handOverOnHang},
 		{name: event.Name, purpose: event.Purpose, policy: oneForOne, build: b.event},
-		{name: raft.Name, purpose: raft.Purpose, policy: noRestart, build: b.raftNode, stopWithin: raftStopBudget, reconfigure: true},
+		{name: raft.Name, purpose: raft.Purpose, policy: noRestart, build: b.raftNode, stopWithin: raftStopBudget},
 		{name: leader.Name, purpose: leader.Purpose, policy: oneForOne, build: b.leader, onHang: handOverOnHang},
 		{name: session.Name, purpose: session.Purpose, policy: oneForOne, build: b.sessions, onHang: handOverOnHang},
 		{name: autopilot.Name, purpose: autopilot.Purpose, policy: oneForOne, build: b.autopilotActor, onHang: handOverOnHang},
@@ -378,7 +370,7 @@ func (b *builder) tree() []child {
 		{name: authority.Name, purpose: authority.Purpose, policy: oneForOne, build: b.meshAuthority, onHang: handOverOnHang},
 		{name: federation.Name, purpose: federation.Purpose, policy: oneForOne, build: b.federation, onHang: handOverOnHang},
 		{name: peering.Name, purpose: peering.Purpose, policy: oneForOne, build: b.peering, onHang: handOverOnHang},
-		{name: local.Name, purpose: local.Purpose, policy: oneForOne, build: b.localState, reconfigure: true},
+		{name: local.Name, purpose: local.Purpose, policy: oneForOne, build: b.localState},
 		{name: inherit.Name, purpose: inherit.Purpose, policy: oneForOne, build: b.inherit},
 		{name: health.Name, purpose: health.Purpose, policy: oneForOne, build: b.health, activity: &b.healthActivity},
 		{name: coordinate.Name, purpose: coordinate.Purpose, policy: oneForOne, build: b.coordinates},
@@ -389,19 +381,21 @@ func (b *builder) tree() []child {
 		{name: audit.Name, purpose: audit.Purpose, policy: oneForOne, build: b.audit, onHang: reportHang},
 		{name: issuer.Name, purpose: issuer.Purpose, policy: oneForOne, build: b.issuer, onHang: handOverOnHang},
 		{name: credentials.Name, purpose: credentials.Purpose, policy: oneForOne, build: b.credentialsActor},
-		{name: dns.Name, purpose: dns.Purpose, policy: oneForOne, build: b.dns, reconfigure: true, served: b.served.dns.Load},
-		{name: http.Name, purpose: http.Purpose, policy: oneForOne, build: b.http, reconfigure: true, served: b.served.http.Load},
+		{name: dns.Name, purpose: dns.Purpose, policy: oneForOne, build: b.dns, served: b.served.dns.Load},
+		{name: http.Name, purpose: http.Purpose, policy: oneForOne, build: b.http, served: b.served.http.Load},
 		{name: grpc.Name, purpose: grpc.Purpose, policy: oneForOne, build: b.grpc, served: b.served.grpc.Load},
-		{name: rpc.Name, purpose: rpc.Purpose, policy: oneForOne, build: b.rpc, reconfigure: true, served: b.served.rpc.Load},
-		{name: handler.Name, purpose: handler.Purpose, policy: oneForOne, build: b.handler, reconfigure: true},
+		{name: rpc.Name, purpose: rpc.Purpose, policy: oneForOne, build: b.rpc, served: b.served.rpc.Load},
+		{name: handler.Name, purpose: handler.Purpose, policy: oneForOne, build: b.handler},
 		{name: job.Name, purpose: job.Purpose, policy: oneForOne, build: b.job},
-		{name: files.Name, purpose: files.Purpose, policy: oneForOne, build: b.files, reconfigure: true},
+		{name: files.Name, purpose: files.Purpose, policy: oneForOne, build: b.files},
 		{name: host.Name, purpose: host.Purpose, policy: oneForOne, build: b.host},
 		{name: leave.Name, purpose: leave.Purpose, policy: oneForOne, build: b.leave},
 	}
 	var present []child
+	receivers := b.everyActor(Name)
 	for _, c := range all {
 		if b.has(c.name) {
+			c.reconfigure = slices.ContainsFunc(receivers, func(r ask.Receiver) bool { return r.Handles(&messages.Reconfigure{}) && r.Name() == c.name })
 			c.produce = c.build()
 			present = append(present, c)
 		}
@@ -425,7 +419,7 @@ func (b *builder) host() actor.Producer {
 }
 
 func (b *builder) files() actor.Producer {
-	return files.New(files.Config{Logger: b.logger(files.Name), Supervisor: b.self(), List: b.cfg.WatchFiles, TLS: b.cfg.Settings.TLS})
+	return files.New(files.Config{Logger: b.logger(files.Name), Supervisor: b.address(toSupervisor, files.Name), List: b.cfg.WatchFiles, TLS: b.cfg.Settings.TLS})
 }
 
 func (b *builder) catalog() actor.Producer {
@@ -452,8 +446,8 @@ func (b *builder) router() actor.Producer {
 		Certificates: b.keychain.Checks,
 		Conditions:   b.reporter(router.Name),
 		InUse:        func(s messages.Server) bool { return b.pool.InUse(b.locate(s.Datacenter, s.Addr.String())) },
-		WANPool:      b.address(wanName),
-		LANPool:      b.address(lanName),
+		WANPool:      b.address(toWAN, router.Name),
+		LANPool:      b.address(toLAN, router.Name),
 		Omitted:      &b.omitted,
 		Raft:         &b.raft,
 		Catalog:      dns.SettledView(b.dnsView, &b.raft),
@@ -472,7 +466,7 @@ func (b *builder) leader() actor.Producer {
 		Logger:     b.logger(leader.Name),
 		NodeName:   b.cfg.Node.Name,
 		Datacenter: b.cfg.Node.Datacenter,
-		Raft:       b.address(raft.Name),
+		Raft:       b.address(toRaft, leader.Name),
 		Status:     &b.raft,
 		LAN:        &b.lan,
 		WAN:        b.wanView(),
@@ -513,7 +507,7 @@ func (b *builder) sessions() actor.Producer {
 		Conditions: b.reporter(session.Name),
 		Logger:     b.logger(session.Name),
 		Datacenter: b.cfg.Node.Datacenter,
-		Raft:       b.address(raft.Name),
+		Raft:       b.address(toRaft, session.Name),
 		Status:     &b.raft,
 		View:       b.fsm.View,
 	})
@@ -565,12 +559,7 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 
 func (b *builder) leave() actor.Producer {
 	log := b.logger(leave.Name).With(logfield.Node(b.cfg.Node.Name))
-	cfg := leave.Config{Logger: log, Owners: map[string]ask.Address{}, DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping}
-	cfg.Plan = b.leaveSteps()
-	for _, s := range cfg.Plan {
-		cfg.Owners[s.Owner] = b.address(s.Owner)
-	}
-	return leave.New(cfg)
+	return leave.New(leave.Config{Logger: log, Plan: b.leaveSteps(), DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping})
 }
 
 // objectionTimeout leaves time for a poll of the voters.
@@ -583,6 +572,6 @@ func (b *builder) objection(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, objectionTimeout, errors.New("the raft actor does not respond; see `consul actors`, or leave with -force"))
 	defer cancel()
-	_, err := ask.Do(ctx, b.address(raft.Name), &messages.PrepareLeave{})
+	_, err := ask.Do(ctx, b.address(toRaft, leave.Name), &messages.PrepareLeave{})
 	return cmp.Or(context.Cause(ctx), err)
 }

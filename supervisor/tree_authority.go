@@ -10,7 +10,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/util/metric"
-	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -20,7 +19,7 @@ func (b *builder) meshAuthority() actor.Producer {
 		Logger:      b.logger(authority.Name),
 		Datacenter:  b.cfg.Node.Datacenter,
 		Primary:     b.cfg.Node.PrimaryDatacenter,
-		Raft:        b.address(raft.Name),
+		Raft:        b.address(toRaft, authority.Name),
 		Status:      &b.raft,
 		View:        b.fsm.View,
 		Conditions:  b.reporter(authority.Name),

@@ -41,7 +41,7 @@ func (b *builder) certs() actor.Producer {
 // reloadCertificates reads the certificate files again, and returns those that have
 // changed. If they cannot be used, the old certificates stay in force.
 func (b *builder) reloadCertificates(ctx context.Context, config messages.TLSConfig) (files []string, err error) {
-	loaded, err := ask.Do(ctx, b.address(certs.Name), &messages.LoadCertificates{TLS: config})
+	loaded, err := ask.Do(ctx, b.address(toCerts, Name), &messages.LoadCertificates{TLS: config})
 	return loaded.Changed, err
 }
 

@@ -10,19 +10,10 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/actor-consul/consul/actors/agent/event"
-	"github.com/actor-consul/consul/actors/agent/inherit"
-	"github.com/actor-consul/consul/actors/agent/local"
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/agent/replica"
-	"github.com/actor-consul/consul/actors/agent/router"
-	"github.com/actor-consul/consul/actors/agent/status"
 	"github.com/actor-consul/consul/actors/catalog"
-	"github.com/actor-consul/consul/actors/connect/authority"
-	"github.com/actor-consul/consul/actors/connect/federation"
 	"github.com/actor-consul/consul/actors/connect/grpc"
-	"github.com/actor-consul/consul/actors/connect/peering"
-	"github.com/actor-consul/consul/actors/connect/telemetry"
 	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
@@ -33,10 +24,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/rules/healthtag"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/autopilot"
-	"github.com/actor-consul/consul/actors/server/issuer"
 	"github.com/actor-consul/consul/actors/server/leader"
-	"github.com/actor-consul/consul/actors/server/replication"
-	"github.com/actor-consul/consul/actors/server/session"
 	"github.com/actor-consul/consul/actors/serverrpc"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
@@ -62,10 +50,8 @@ func (b *builder) raftNode() actor.Producer {
 		Datacenter:   cfg.Node.Datacenter,
 		Status:       &b.raft,
 		Pool:         &b.lan,
-		Leader:       b.address(leader.Name),
-		Local:        b.address(local.Name),
-		Gossip:       b.address(lanName),
-		Watchers:     []ask.Address{b.address(session.Name), b.address(autopilot.Name), b.address(replication.Name), b.address(authority.Name), b.address(federation.Name), b.address(peering.Name), b.address(telemetry.Name), b.address(issuer.Name)},
+		Gossip:       b.address(toLAN, raft.Name),
+		Subscribers:  b.everyActor(raft.Name),
 		Dial:         b.dialer.Raft,
 		AskPeers:     b.pool.AskPeers,
 		Probe:        b.pool.Probe,
@@ -139,7 +125,7 @@ func (b *builder) autopilotActor() actor.Producer {
 		Logger:     b.logger(autopilot.Name),
 		NodeID:     b.cfg.Node.ID,
 		Datacenter: b.cfg.Node.Datacenter,
-		Raft:       b.address(raft.Name),
+		Raft:       b.address(toRaft, autopilot.Name),
 		Status:     &b.raft,
 		LAN:        &b.lan,
 		Expect:     b.cfg.Raft.BootstrapExpect,
@@ -185,7 +171,7 @@ func (b *builder) serverRPC() actor.Producer {
 		Addr:              b.cfg.ServerRPC.Bind,
 		AlsoLoopback:      b.cfg.ServerRPC.AlsoLoopback,
 		AlsoBind:          b.cfg.ServerAlsoBind,
-		Raft:              b.address(raft.Name),
+		Raft:              b.address(toRaft, serverrpc.Name),
 		Status:            &b.raft,
 		LAN:               &b.lan,
 		Invoker:           b.invoker,
@@ -194,7 +180,7 @@ func (b *builder) serverRPC() actor.Producer {
 		Datacenter:        b.cfg.Node.Datacenter,
 		Security:          b.keychain,
 		Revoked:           b.revoked(),
-		Gossip:            b.address(wanName),
+		Gossip:            b.address(toWAN, serverrpc.Name),
 		MaxConnsPerClient: b.cfg.ServerRPC.MaxConnsPerClient,
 		Overrides:         &b.overrides,
 		MaxRequest:        b.maxRequest(),
@@ -230,7 +216,7 @@ func (b *builder) replica() actor.Producer {
 		Copy:    catalog.NewReplica(b.fsm),
 		Contact: &b.replicaContact,
 		Hold:    b.cfg.Queries.Hold,
-		Local:   b.address(local.Name),
+		Local:   b.address(toLocal, replica.Name),
 	})
 }
 
@@ -239,12 +225,12 @@ func (b *builder) gossipWAN() actor.Producer { return b.gossip(messages.WAN) }
 
 func (b *builder) gossip(pool messages.Pool) actor.Producer {
 	cfg := b.cfg
-	settings, name, view, events, forget := cfg.LAN, cfg.Node.Name, &b.lan, b.address(event.Name), b.deregisterNode
+	settings, name, view, events, forget := cfg.LAN, cfg.Node.Name, &b.lan, b.address(toEvent, lanName), b.deregisterNode
 	var gateways messages.GatewayDial
-	actorName, registrations, removePeer := lanName, b.address(local.Name), b.removeForgottenPeer
+	actorName, registrations, removePeer := lanName, b.address(toLocal, lanName), b.removeForgottenPeer
 	if pool == messages.WAN {
-		actorName, gateways, registrations, removePeer = wanName, b.gatewayDial(), ask.Address{}, nil
-		settings, name, view, events, forget = cfg.WAN, cfg.Node.Name+"."+cfg.Node.Datacenter, &b.wan, ask.Address{}, nil
+		actorName, gateways, registrations, removePeer = wanName, b.gatewayDial(), ask.Address[messages.Local]{}, nil
+		settings, name, view, events, forget = cfg.WAN, cfg.Node.Name+"."+cfg.Node.Datacenter, &b.wan, ask.Address[messages.Event]{}, nil
 	}
 	tags := b.tags()
 	if cfg.Server && pool == messages.LAN {
@@ -276,7 +262,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		ReturnFile:       b.returnFile(pool),
 		RetryJoin:        cfg.Settings.RetryJoin[pool],
 		JoinFirst:        pool == messages.LAN && cfg.Raft.Bootstrap && tags[messages.ClusterTag] == "",
-		Subscribers:      b.subscribers(),
+		Subscribers:      b.everyActor(actorName),
 		Events:           events,
 		Local:            registrations,
 		View:             view,
@@ -348,17 +334,6 @@ func (b *builder) removeForgottenPeer(ctx context.Context, node, id string, toke
 		return false, nil
 	}
 	return removed, err
-}
-
-func (b *builder) subscribers() []ask.Address {
-	all := []ask.Address{b.address(router.Name), b.address(status.Name)}
-	if b.has(inherit.Name) {
-		all = append(all, b.address(inherit.Name))
-	}
-	if b.cfg.Server {
-		all = append(all, b.address(raft.Name), b.address(leader.Name), b.address(autopilot.Name))
-	}
-	return all
 }
 
 func (b *builder) tags() map[string]string {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/federation"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
-	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -18,11 +17,11 @@ func (b *builder) federation() actor.Producer {
 	return federation.New(federation.Config{
 		Conditions: b.reporter(federation.Name),
 		Logger:     b.logger(federation.Name), Datacenter: b.cfg.Node.Datacenter, Primary: b.primaryName(),
-		Raft: b.address(raft.Name), Status: &b.raft, Routes: &b.routes, View: b.fsm.View,
+		Raft: b.address(toRaft, federation.Name), Status: &b.raft, Routes: &b.routes, View: b.fsm.View,
 		Call: func(ctx context.Context, m endpoint.Method, args wire.Request, reply any) error {
 			return b.invoker.As(b.callerFor(messages.TokenForReplication)).Invoke(ctx, m, args, reply)
 		},
-		FederationConfig: b.cfg.Federation, Pool: b.address(wanName), Seeds: &b.primaryGateways,
+		FederationConfig: b.cfg.Federation, Pool: b.address(toWAN, federation.Name), Seeds: &b.primaryGateways,
 	})
 }
 

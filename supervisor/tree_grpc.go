@@ -10,9 +10,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/agent/certs"
 	"github.com/actor-consul/consul/actors/connect/grpc"
-	"github.com/actor-consul/consul/actors/connect/mesh"
-	"github.com/actor-consul/consul/actors/connect/peering"
-	"github.com/actor-consul/consul/actors/connect/telemetry"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 	"github.com/actor-consul/consul/messages"
@@ -36,9 +33,9 @@ func (b *builder) grpc() actor.Producer {
 		Invoker:    b.invoker,
 		Watches:    b.follower,
 		DNS:        &b.responder,
-		Mesh:       b.address(mesh.Name),
-		Peering:    b.address(peering.Name),
-		Telemetry:  b.address(telemetry.Name),
+		Mesh:       b.address(toMesh, grpc.Name),
+		Peering:    b.address(toPeering, grpc.Name),
+		Telemetry:  b.address(toTelemetry, grpc.Name),
 		Bound:      cfg.GRPC.Bound,
 		Served:     &b.served.grpc,
 		Host:       grpc.Host{Local: &b.local, Listeners: b.ownListeners(), DataDir: b.absoluteDataDir(), Defaults: b.defaults},
@@ -50,9 +47,9 @@ func (b *builder) grpc() actor.Producer {
 		Defaults:          b.defaults,
 	}
 	if cfg.Server {
-		conf.Pools = []ask.Address{b.address(lanName)}
+		conf.Pools = []ask.Address[messages.Gossip]{b.address(toLAN, grpc.Name)}
 		if b.has(wanName) {
-			conf.Pools = append(conf.Pools, b.address(wanName))
+			conf.Pools = append(conf.Pools, b.address(toWAN, grpc.Name))
 		}
 	}
 	return grpc.New(conf)

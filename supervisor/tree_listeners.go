@@ -10,29 +10,17 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/actor-consul/consul/actors/agent/audit"
-	"github.com/actor-consul/consul/actors/agent/certs"
-	"github.com/actor-consul/consul/actors/agent/event"
-	"github.com/actor-consul/consul/actors/agent/local"
 	"github.com/actor-consul/consul/actors/agent/logs"
-	"github.com/actor-consul/consul/actors/agent/tokens"
 	"github.com/actor-consul/consul/actors/connect/mesh"
 	"github.com/actor-consul/consul/actors/dns"
-	"github.com/actor-consul/consul/actors/health"
 	"github.com/actor-consul/consul/actors/http"
-	"github.com/actor-consul/consul/actors/leave"
-	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
-	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/rpc"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
-
-// self returns the address of the root.
-func (b *builder) self() ask.Address { return ask.At(b.sys, b.sys.NewLocalPID(Name)) }
 
 // raftStatus and wanView return what only servers have. They are nil on client agents.
 func (b *builder) raftStatus() *messages.Published[messages.RaftStatus] {
@@ -155,21 +143,21 @@ func (b *builder) http() actor.Producer {
 		Invoker:        b.invoker,
 		TokenView:      &b.tokens,
 		Credentials:    &b.credentials,
-		Audit:          b.address(audit.Name),
+		Audit:          b.address(toAudit, http.Name),
 		Conditions:     b.reporter(http.Name),
-		Event:          b.address(event.Name),
-		Certs:          b.address(certs.Name),
-		Mesh:           b.address(mesh.Name),
+		Event:          b.address(toEvent, http.Name),
+		Certs:          b.address(toCerts, http.Name),
+		Mesh:           b.address(toMesh, http.Name),
 		HasMesh:        b.has(mesh.Name),
-		GossipLAN:      b.address(lanName),
-		GossipWAN:      b.address(wanName),
-		Health:         b.address(health.Name),
-		Leave:          b.address(leave.Name),
-		Local:          b.address(local.Name),
-		Logs:           b.address(logs.Name),
-		Raft:           b.address(raft.Name),
-		Tokens:         b.address(tokens.Name),
-		Supervisor:     b.self(),
+		GossipLAN:      b.address(toLAN, http.Name),
+		GossipWAN:      b.address(toWAN, http.Name),
+		Health:         b.address(toHealth, http.Name),
+		Leave:          b.address(toLeave, http.Name),
+		Local:          b.address(toLocal, http.Name),
+		Logs:           b.address(toLogs, http.Name),
+		Raft:           b.address(toRaft, http.Name),
+		Tokens:         b.address(toTokens, http.Name),
+		Supervisor:     b.address(toSupervisor, http.Name),
 		Served:         &b.served.http,
 		Tracer:         b.tracer,
 		LeavePlan:      b.plannedSteps(),
@@ -253,14 +241,14 @@ func (b *builder) rpc() actor.Producer {
 		Datacenter: cfg.Node.Datacenter,
 		Invoker:    b.invoker,
 		Caller:     func() acl.Caller { return b.callerFor(messages.TokenForRequests) },
-		LAN:        b.address(lanName),
-		WAN:        b.address(wanName),
-		Leave:      b.address(leave.Name),
-		Supervisor: b.self(),
+		LAN:        b.address(toLAN, rpc.Name),
+		WAN:        b.address(toWAN, rpc.Name),
+		Leave:      b.address(toLeave, rpc.Name),
+		Supervisor: b.address(toSupervisor, rpc.Name),
 		Served:     &b.served.rpc,
-		Audit:      b.address(audit.Name),
+		Audit:      b.address(toAudit, rpc.Name),
 		Tracer:     b.tracer,
-		Logs:       b.address(logs.Name),
+		Logs:       b.address(toLogs, rpc.Name),
 		LANView:    &b.lan,
 		WANView:    b.wanView(),
 		Stats: rpc.NewStats(rpc.StatsConfig{

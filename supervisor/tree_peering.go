@@ -4,7 +4,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/connect/peering"
-	"github.com/actor-consul/consul/actors/raft"
 )
 
 func (b *builder) peering() actor.Producer {
@@ -12,7 +11,7 @@ func (b *builder) peering() actor.Producer {
 		Conditions: b.reporter(peering.Name),
 		Logger:     b.logger(peering.Name),
 		Datacenter: b.cfg.Node.Datacenter,
-		Raft:       b.address(raft.Name),
+		Raft:       b.address(toRaft, peering.Name),
 		Status:     &b.raft,
 		View:       b.fsm.View,
 		Watches:    b.follower,

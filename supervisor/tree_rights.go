@@ -19,7 +19,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/leader"
 	"github.com/actor-consul/consul/actors/server/replication"
 	"github.com/actor-consul/consul/messages"
@@ -30,7 +29,7 @@ func (b *builder) agentTokens() actor.Producer {
 	a := b.cfg.ACL
 	return tokens.New(tokens.Config{
 		Logger: b.logger(tokens.Name), Configured: b.cfg.Settings.Tokens, Persist: a.PersistTokens, DataDir: b.cfg.DataDir, Tokens: &b.tokens,
-		Checks: b.tokenChecks(), Managed: b.managedTokens, Local: b.address(local.Name), Recheck: b.resolver.Recheck,
+		Checks: b.tokenChecks(), Managed: b.managedTokens, Local: b.address(toLocal, tokens.Name), Recheck: b.resolver.Recheck,
 	})
 }
 
@@ -209,7 +208,7 @@ func (b *builder) replication() actor.Producer {
 		Logger:     b.logger(replication.Name),
 		Datacenter: b.cfg.Node.Datacenter,
 		Primary:    b.cfg.Node.PrimaryDatacenter,
-		Raft:       b.address(raft.Name),
+		Raft:       b.address(toRaft, replication.Name),
 		Status:     &b.raft,
 		View:       b.fsm.View,
 		Tokens:     &b.tokens,

@@ -9,15 +9,10 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/agent/audit"
-	"github.com/actor-consul/consul/actors/agent/certs"
 	"github.com/actor-consul/consul/actors/agent/credentials"
-	"github.com/actor-consul/consul/actors/agent/tokens"
-	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/operations"
-	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/issuer"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
@@ -58,7 +53,7 @@ func (b *builder) credentialsActor() actor.Producer {
 			return dispatch.Do(ctx, b.access(credentials.Name), operations.CredentialsSync, args, reply)
 		},
 		Servers: b.otherServers, Interval: b.credentialInterval, Conditions: b.reporter(credentials.Name),
-		Certs: b.address(certs.Name), Tokens: b.address(tokens.Name), Gossip: b.address(lanName), Leave: b.address(leave.Name),
+		Certs: b.address(toCerts, credentials.Name), Tokens: b.address(toTokens, credentials.Name), Gossip: b.address(toLAN, credentials.Name), Leave: b.address(toLeave, credentials.Name),
 	})
 }
 
@@ -83,7 +78,7 @@ func (b *builder) otherServers() (addresses []string) {
 
 func (b *builder) issuer() actor.Producer {
 	return issuer.New(issuer.Config{
-		Logger: b.logger(issuer.Name), Raft: b.address(raft.Name), Gossip: b.address(lanName), Audit: b.address(audit.Name),
+		Logger: b.logger(issuer.Name), Raft: b.address(toRaft, issuer.Name), Gossip: b.address(toLAN, issuer.Name), Audit: b.address(toAudit, issuer.Name),
 		Status: &b.raft, LAN: &b.lan, View: b.fsm.View, Conditions: b.reporter(issuer.Name),
 		Own: &b.credentials, ManagementToken: b.cfg.Secure.ManagementToken, OtherClients: b.cfg.Settings.TLS.AutoEncrypt.Signs(),
 	})

@@ -6,7 +6,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/actor-consul/consul/actors/agent/certs"
 	"github.com/actor-consul/consul/actors/agent/coordinate"
 	"github.com/actor-consul/consul/actors/agent/event"
 	"github.com/actor-consul/consul/actors/agent/job"
@@ -19,7 +18,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
-	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -35,13 +33,13 @@ func (b *builder) localState() actor.Producer {
 		Checks:             b.cfg.Settings.Checks,
 		SkippedFiles:       b.cfg.Settings.SkippedFiles,
 		Restarted:          b.restarted,
-		LAN:                b.address(lanName),
+		LAN:                b.address(toLAN, local.Name),
 		Conditions:         b.reporter(local.Name),
 		RegistrationConfig: s.RegistrationConfig,
 		DataDir:            b.absoluteDataDir(),
 		View:               &b.local,
-		Health:             b.address(health.Name),
-		Certs:              b.address(certs.Name),
+		Health:             b.address(toHealth, local.Name),
+		Certs:              b.address(toCerts, local.Name),
 		Members: func() int {
 			if pool := b.lan.Load(); pool != nil {
 				return len(pool.Members)
@@ -83,11 +81,11 @@ func (b *builder) event() actor.Producer {
 	return event.New(event.Config{
 		Logger:   b.logger(event.Name),
 		NodeName: b.cfg.Node.Name,
-		LAN:      b.address(lanName),
+		LAN:      b.address(toLAN, event.Name),
 		Local:    &b.local,
 		Events:   &b.events,
-		Jobs:     b.address(job.Name),
-		Orders:   b.address(local.Name),
+		Jobs:     b.address(toJob, event.Name),
+		Orders:   b.address(toLocal, event.Name),
 
 		Datacenter: b.cfg.Node.Datacenter,
 		FireRemote: func(ctx context.Context, args *wire.EventFireRequest) error {
@@ -130,7 +128,7 @@ func (b *builder) coordinates() actor.Producer {
 	}
 	if b.cfg.Server {
 		cfg.Propose = func(ctx context.Context, all wire.Coordinates) error {
-			_, err := leading.Propose(ctx, b.address(raft.Name), wire.CoordinateBatchUpdateType, all)
+			_, err := leading.Propose(ctx, b.address(toRaft, coordinate.Name), wire.CoordinateBatchUpdateType, all)
 			return err
 		}
 	}
@@ -150,7 +148,7 @@ func (b *builder) health() actor.Producer {
 	cfg := health.Config{
 		Logger:   b.logger(health.Name),
 		View:     &b.local,
-		Local:    b.address(local.Name),
+		Local:    b.address(toLocal, health.Name),
 		NodeName: b.cfg.Node.Name,
 		WatchNode: func(ctx context.Context, caller acl.Caller, node string, deliver func(health.NodeChecks, error)) {
 			health.WatchNode(ctx, b.follower, b.orDefaultToken(caller), b.cfg.Node.Datacenter, node, deliver)
@@ -195,7 +193,7 @@ func (b *builder) reload() func(context.Context) (*messages.Reconfigure, message
 			return nil, messages.ReloadReport{}, err
 		}
 		defined := &messages.ReplaceDefinitions{Services: settings.Services, Checks: settings.Checks, SkippedFiles: settings.SkippedFiles}
-		if _, err := ask.Do(ctx, b.address(local.Name), defined); err != nil {
+		if _, err := ask.Do(ctx, b.address(toLocal, Name), defined); err != nil {
 			return nil, messages.ReloadReport{}, err
 		}
 		b.invoker.Limit(settings.Requests)
@@ -209,7 +207,7 @@ func (b *builder) mesh() actor.Producer {
 	return mesh.New(mesh.Config{
 		Logger: b.logger(mesh.Name), Server: b.cfg.Server, Node: b.node(), Datacenter: b.cfg.Node.Datacenter, DefaultDeny: b.cfg.HTTP.DenyIntentions,
 		Inherited: b.inheritedDefaults(), CentralConfig: b.cfg.Services.CentralConfig, Domains: b.cfg.DNS.Domain + " " + b.cfg.DNS.AltDomain,
-		Local: &b.local, Tokens: &b.tokens, Watches: b.follower, Invoker: b.invoker, Certs: b.address(certs.Name), NoBalancing: b.cfg.GRPC.NoXDSBalancing,
+		Local: &b.local, Tokens: &b.tokens, Watches: b.follower, Invoker: b.invoker, Certs: b.address(toCerts, mesh.Name), NoBalancing: b.cfg.GRPC.NoXDSBalancing,
 		Conditions: b.reporter(mesh.Name), DataDir: b.absoluteDataDir(),
 		Report: func(ctx context.Context, args *wire.ProxyErrorsRequest) error {
 			return dispatch.Do(ctx, b.access(mesh.Name), operations.ReportProxyErrors, args, &struct{}{})

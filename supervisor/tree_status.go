@@ -22,7 +22,7 @@ func (b *builder) status() actor.Producer {
 		Roster: b.roster(), MeshConditions: b.meshConditions, HasServices: b.hasServices,
 		Logger: b.logger(status.Name), NodeName: b.cfg.Node.Name, Datacenter: b.cfg.Node.Datacenter, Server: b.cfg.Server,
 		Own: &b.conditions, LAN: &b.lan, Routes: &b.routes, Raft: &b.raft, Autopilot: &b.autopilot, FailedNodes: b.failedNodes,
-		Conditions: b.reporter(status.Name), Gossip: b.address(lanName), Risks: b.cfg.Risks,
+		Conditions: b.reporter(status.Name), Gossip: b.address(toLAN, status.Name), Risks: b.cfg.Risks,
 		Errors: b.cfg.LogControl.RecentErrors, Settings: b.sharedSettings,
 		Send: func(ctx context.Context, report *statusrpc.Report) (statusrpc.Receipt, error) {
 			return operations.ReportStatus(ctx, b.access(status.Name), report)
@@ -65,7 +65,7 @@ func (b *builder) meshConditions() []statusrpc.Condition {
 
 // reporter returns the reporter for an actor's conditions.
 func (b *builder) reporter(name string) condition.Reporter {
-	return condition.Reporter{Supervisor: b.self(), Actor: name, Jobs: &b.jobs}
+	return condition.Reporter{Supervisor: b.address(toSupervisor, name), Actor: name, Jobs: &b.jobs}
 }
 
 // inQuorum reports whether this server knows a leader and at least two other voters.

@@ -123,7 +123,7 @@ func TestClientHasNoServerParts(t *testing.T) {
 			t.Errorf("a client has %s", c.name)
 		}
 	}
-	if p.address("raft").PID() != nil {
+	if p.address(toRaft, shared).Exists() {
 		t.Error("a client agent has an address of raft")
 	}
 }

@@ -50,7 +50,7 @@ func (*stateBroken) isFSMEvent()     {}
 
 // setListener sets the address that receives events; the zero address removes it. If the
 // state broke earlier, the listener is notified at once.
-func (f *FSM) setListener(to ask.Address) {
+func (f *FSM) setListener(to ask.Own) {
 	f.listener.Store(&to)
 	if broken := f.broken.Load(); broken != nil {
 		to.Tell(broken)

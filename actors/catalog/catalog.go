@@ -66,7 +66,7 @@ func (a *catalogActor) Receive(ctx actor.Context) {
 		a.cfg.FSM.setListener(mailbox.Self(ctx))
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *actor.Stopping, *actor.Restarting:
-		a.cfg.FSM.setListener(ask.Address{})
+		a.cfg.FSM.setListener(ask.Own{})
 	case *actor.Stopped:
 	case fsmEvent:
 		a.handle(msg)

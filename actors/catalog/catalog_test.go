@@ -70,7 +70,7 @@ func TestLog(t *testing.T) {
 				sys := actortest.System(t)
 				core, logged := observer.New(zapcore.DebugLevel)
 				a := newTestFSM(t)
-				_, parent := actortest.Parent(t, sys, New(Config{Logger: zap.New(core), FSM: a.FSM}), Name)
+				_, parent := actortest.Parent[any](t, sys, New(Config{Logger: zap.New(core), FSM: a.FSM}), Name)
 				synctest.Wait()
 				if got := parent.Got(); !slices.Equal(got, []string{"Ready{}"}) {
 					t.Errorf("the parent received %v", got)
@@ -107,7 +107,7 @@ func TestBrokenStateEndsTheActor(t *testing.T) {
 				if early {
 					a.apply(typ, struct{}{})
 				}
-				addr, _ := actortest.Parent(t, sys, New(Config{Logger: zap.New(core), FSM: a.FSM}), Name)
+				addr, _ := actortest.Parent[any](t, sys, New(Config{Logger: zap.New(core), FSM: a.FSM}), Name)
 				synctest.Wait()
 				if !early {
 					a.apply(typ, struct{}{})
@@ -130,7 +130,7 @@ func TestWithoutListener(t *testing.T) {
 	f.Apply(&raft.Log{Index: 1, Data: []byte{120, 0x80}})
 	synctest.Test(t, func(t *testing.T) {
 		sys := actortest.System(t)
-		addr := actortest.Spawn(t, sys, New(Config{Logger: zap.NewNop(), FSM: f}), Name)
+		addr := actortest.Spawn[any](t, sys, New(Config{Logger: zap.NewNop(), FSM: f}), Name)
 		synctest.Wait()
 		sys.Root.Stop(addr.PID())
 		synctest.Wait()

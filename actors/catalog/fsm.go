@@ -28,7 +28,7 @@ type FSM struct {
 
 	store     atomic.Pointer[state.Store]
 	broken    atomic.Pointer[stateBroken] // set when applying an entry has panicked
-	listener  atomic.Pointer[ask.Address] // the catalog actor, while it runs
+	listener  atomic.Pointer[ask.Own]     // the catalog actor, while it runs
 	restoring atomic.Bool
 	waitEnded atomic.Pointer[time.Time] // see WaitEnded
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -15,7 +16,7 @@ func TestMissingEntriesAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys, fsm := actortest.System(t), newTestFSM(t)
 		supervisor := actortest.NewProbe(t, sys, "supervisor")
-		actortest.Parent(t, sys, New(Config{Logger: zap.NewNop(), FSM: fsm.FSM, Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)}}), Name)
+		actortest.Parent[any](t, sys, New(Config{Logger: zap.NewNop(), FSM: fsm.FSM, Conditions: condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)}}), Name)
 		synctest.Wait()
 		complete := encodeSnapshot(t, snapshotHeader{9}, wire.KVSRequestType, &wire.DirEntry{Key: "k"})
 		for _, step := range []struct {

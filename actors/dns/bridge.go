@@ -42,7 +42,7 @@ type server struct {
 	remote      *remoteClient
 	remoteCache *remoteCache
 	responses   *responseCache
-	self        ask.Address
+	self        ask.Own
 	durations   struct{ domain, ptr metric.Timer } // of the queries for names, and for addresses
 
 	ctx      context.Context // ends with the server, and so do all requests to recursors and other servers
@@ -66,7 +66,7 @@ type server struct {
 	servers []*dns.Server
 }
 
-func newServer(cfg Config, log *zap.Logger, set *atomic.Pointer[settings], self ask.Address) *server {
+func newServer(cfg Config, log *zap.Logger, set *atomic.Pointer[settings], self ask.Own) *server {
 	refusals := limits.New(log).ReportTo(cfg.Conditions)
 	s := &server{
 		cfg: cfg, log: log, refusals: refusals, zone: newZone(cfg), settings: set,

@@ -28,7 +28,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // fixture is a listener on real sockets. The test fills its state.
 type fixture struct {
 	sys    *actor.ActorSystem
-	addr   ask.Address
+	addr   ask.Address[messages.DNS]
 	parent *actortest.Probe
 	store  *state.Store
 	index  uint64
@@ -81,14 +81,14 @@ func (s *fixture) open(t testing.TB) *fixture {
 // start starts a listener in whose mailbox the test can run functions.
 func (s *fixture) start(t testing.TB, produce actor.Producer) {
 	t.Helper()
-	s.addr, s.parent = actortest.Parent(t, s.sys, func() actor.Actor { return &hookedActor{produce().(*dnsActor)} }, Name)
+	s.addr, s.parent = actortest.Parent[messages.DNS](t, s.sys, func() actor.Actor { return &hookedActor{produce().(*dnsActor)} }, Name)
 }
 
 // handler returns a server that answers queries without an actor and without sockets.
 func (s *fixture) handler(t testing.TB) *server {
 	set := new(atomic.Pointer[settings])
 	set.Store(newSettings(s.cfg.DNS))
-	h := newServer(s.cfg, s.cfg.Logger, set, ask.Address{})
+	h := newServer(s.cfg, s.cfg.Logger, set, ask.Own{})
 	t.Cleanup(h.end)
 	return h
 }
@@ -250,7 +250,7 @@ func mustAddr(s string) netip.Addr { return netip.MustParseAddr(s) }
 func (s *fixture) flush(t testing.TB) {
 	t.Helper()
 	done := make(chan struct{})
-	s.addr.Tell(hook(func(*dnsActor) { close(done) }))
+	s.addr.Unchecked[any]().Tell(hook(func(*dnsActor) { close(done) }))
 	select {
 	case <-done:
 	case <-time.After(30 * time.Second):

@@ -114,7 +114,7 @@ func TestRestart(t *testing.T) {
 		"udp_closed": func(a *dnsActor) { _ = a.server.sockets[0].udp[0].Close() },
 		"tcp_closed": func(a *dnsActor) { _ = a.server.sockets[0].tcp.Close() },
 	} {
-		s.addr.Tell(crash)
+		s.addr.Unchecked[any]().Tell(crash)
 		actortest.AwaitReady(t, s.parent)
 		if s.address() != before {
 			t.Fatalf("%s: listening at %s, want %s", name, s.address(), before)
@@ -274,7 +274,7 @@ func TestNoListenAfterDrain(t *testing.T) {
 	if done := drain(1); done.Err != nil || done.Note != "completed 0 queries in flight" {
 		t.Errorf("got %+v", done)
 	}
-	s.addr.Tell(hook(func(*dnsActor) { panic("panic of the test") }))
+	s.addr.Unchecked[any]().Tell(hook(func(*dnsActor) { panic("panic of the test") }))
 	actortest.AwaitReady(t, s.parent)
 	if dialable(s.address()) {
 		t.Error("the actor listens again")
@@ -510,7 +510,7 @@ func TestTooManyLateAnswers(t *testing.T) {
 // its answer a moment before.
 func (s *fixture) awaitIdle() {
 	for idle := make(chan bool); ; {
-		s.addr.Tell(hook(func(a *dnsActor) {
+		s.addr.Unchecked[any]().Tell(hook(func(a *dnsActor) {
 			conns := a.server.conns
 			conns.mu.Lock()
 			defer conns.mu.Unlock()

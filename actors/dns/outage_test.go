@@ -133,7 +133,7 @@ func TestLookupsDuringOutage(t *testing.T) {
 		cfg.OnlyPassing = true
 		s.addr.Tell(&messages.Reconfigure{DNS: cfg})
 		expect("web.service", "1")
-		s.addr.Tell(hook(func(*dnsActor) { panic("a bug") }))
+		s.addr.Unchecked[any]().Tell(hook(func(*dnsActor) { panic("a bug") }))
 		actortest.AwaitReady(t, s.parent)
 		expect("web.service", "1")
 		s.cfg.Omitted.Publish(new(omitted.Set))

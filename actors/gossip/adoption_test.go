@@ -366,7 +366,7 @@ func TestLeaveDuringRestartOfTheActor(t *testing.T) {
 			}
 			c := start(t, cfg)
 			time.Sleep(5 * time.Second)
-			c.actor.Tell(&result[int]{}) // it panics
+			c.actor.Unchecked[any]().Tell(&result[int]{}) // it panics
 			if note := c.leave(t); note != "told 1 peer" {
 				t.Errorf("the note is %q", note)
 			}

@@ -35,7 +35,7 @@ func startReporting(t *testing.T, cfg Config, key string) (*agent, func() string
 			latest.Store(msg)
 		}
 		return ok
-	}).Address(sys)
+	}).Address[messages.Supervisor](sys)
 	return start(t, cfg), func() (text string) {
 		for _, c := range latest.Load().Conditions {
 			text += fmt.Sprintf("%s %s", c.Cause, c.Peer)

@@ -72,9 +72,9 @@ type Config struct {
 
 	Profile Profile // default: the one of Pool
 
-	Subscribers []ask.Address // receive MembersChanged
-	Events      ask.Address   // receives UserEventReceived; optional
-	Local       ask.Address   // receives PoolRejoined; optional
+	Subscribers ask.Subscribers[*messages.MembersChanged]
+	Events      ask.Address[messages.Event] // receives UserEventReceived; optional
+	Local       ask.Address[messages.Local] // receives PoolRejoined; optional
 
 	Conditions condition.Reporter // optional; the WAN pool reports only failing joins
 	InQuorum   func() bool        // reports whether Raft works between this server and others; optional

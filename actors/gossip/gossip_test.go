@@ -212,7 +212,7 @@ func TestCoordinates(t *testing.T) {
 
 func TestUnexpectedMessage(t *testing.T) {
 	a := start(t, config("a"))
-	a.actor.Tell("hello")
+	a.actor.Unchecked[any]().Tell("hello")
 	if _, err := do(t, a, &messages.FireUserEvent{Name: "x"}); err != nil {
 		t.Errorf("a request after an unknown message: %v", err)
 	}

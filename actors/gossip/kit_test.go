@@ -42,7 +42,7 @@ func TestMain(m *testing.M) {
 // agent is a gossip actor under test, with the actors around it.
 type agent struct {
 	sys        *actor.ActorSystem
-	actor      ask.Address
+	actor      ask.Address[messages.Gossip]
 	parent     *actortest.Probe
 	events     *actortest.Probe         // receives MembersChanged and UserEventReceived
 	unseen     *messages.MembersChanged // the part of a message that awaitChange has not looked at
@@ -86,16 +86,16 @@ func spawn(t *testing.T, cfg Config) *agent {
 		return false
 	})
 	cfg.View, cfg.LogOutput = a.view, a.log
-	cfg.Subscribers = []ask.Address{{}, a.events.Address(sys)}
-	cfg.Events = a.events.Address(sys)
+	cfg.Subscribers = []ask.Receiver{ask.Own{}, a.events.Address[any](sys)}
+	cfg.Events = a.events.Address[messages.Event](sys)
 	cfg.Local = actortest.NewProbeFunc(t, sys, "local", func(ctx actor.Context) bool {
 		_, ok := ctx.Message().(*messages.PoolRejoined)
 		if ok {
 			a.rejoins.Add(1)
 		}
 		return ok
-	}).Address(sys)
-	a.actor, a.parent = actortest.Parent(t, sys, New(cfg), "gossip")
+	}).Address[messages.Local](sys)
+	a.actor, a.parent = actortest.Parent[messages.Gossip](t, sys, New(cfg), "gossip")
 	return a
 }
 
@@ -129,7 +129,7 @@ func startFailure(t *testing.T, cfg Config) string {
 	return err.Error()
 }
 
-func do[R any](t *testing.T, a *agent, req ask.Request[R]) (R, error) {
+func do[R any](t *testing.T, a *agent, req messages.Request[messages.Gossip, R]) (R, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -194,7 +194,7 @@ func (a *agent) kill(t *testing.T) {
 // crash makes the actor panic, and waits until it is ready again.
 func (a *agent) crash(t *testing.T) {
 	t.Helper()
-	a.actor.Tell(&result[int]{}) // settling a result without a request panics
+	a.actor.Unchecked[any]().Tell(&result[int]{}) // settling a result without a request panics
 	actortest.AwaitReady(t, a.parent)
 }
 

@@ -7,19 +7,21 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/messages"
 )
 
 // leaveRequest is a LeavePool that is answered when the agent has left the pool.
 type leaveRequest struct {
-	requester *actor.PID
+	requester ask.Address[messages.Leave]
 	step      messages.StepID
 	budget    time.Duration
 }
 
 // leave waits until a restarted actor is back in the pool, because the members would ignore its leave before that.
 func (a *gossipActor) leave(ctx actor.Context, msg *messages.LeavePool) {
-	a.leaveRequests = append(a.leaveRequests, leaveRequest{ctx.Sender(), msg.Step, msg.Budget})
+	a.leaveRequests = append(a.leaveRequests, leaveRequest{mailbox.Requester(ctx), msg.Step, msg.Budget})
 	if !a.returning {
 		a.resumeLeave(ctx)
 	}
@@ -51,15 +53,13 @@ func (a *gossipActor) leaveFinished(ctx actor.Context, msg *leaveFinished) {
 	a.left, a.leaveResult = true, *msg
 	a.refresh(ctx, nil)
 	for _, req := range a.leaveRequests {
-		req.reply(ctx, msg.note, msg.err)
+		req.reply(msg.note, msg.err)
 	}
 	a.leaveRequests = nil
 }
 
-func (req leaveRequest) reply(ctx actor.Context, note string, err error) {
-	if req.requester != nil {
-		ctx.Send(req.requester, &messages.StepDone{Step: req.step, Note: note, Err: err})
-	}
+func (req leaveRequest) reply(note string, err error) {
+	req.requester.Tell(&messages.StepDone{Step: req.step, Note: note, Err: err})
 }
 
 // leavePool leaves the pool after a delay, and then stays up until other members know of it, for budget

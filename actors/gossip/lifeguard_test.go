@@ -226,9 +226,9 @@ func (p *pool) spawn(t *testing.T, cfg Config, noSweeps bool) *agent {
 		return true
 	})
 	cfg.LogOutput = suspicionLog{p, cfg.NodeName}
-	cfg.View, cfg.Subscribers = a.view, []ask.Address{events.Address(sys)}
+	cfg.View, cfg.Subscribers = a.view, []ask.Receiver{events.Address[any](sys)}
 	produce := New(cfg)
-	a.actor, a.parent = actortest.Parent(t, sys, func() actor.Actor {
+	a.actor, a.parent = actortest.Parent[messages.Gossip](t, sys, func() actor.Actor {
 		g := produce().(*gossipActor)
 		g.sweeps.running = noSweeps // no sweep is due while one runs
 		return g

@@ -42,9 +42,7 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 				changes = append(changes, event)
 			}
 		case *messages.UserEventReceived:
-			if to := a.cfg.Events.PID(); to != nil {
-				ctx.Send(to, event)
-			}
+			a.cfg.Events.Tell(event)
 		}
 	}
 	changes = mergeChanges(append(changes, a.shared.announced.diff(members)...))
@@ -53,7 +51,8 @@ func (a *gossipActor) refresh(ctx actor.Context, events []any) {
 	}
 	for _, change := range changes {
 		a.forgetRejections(change)
-		a.notifySubscribers(ctx, change)
+		change.Pool = a.cfg.Pool
+		a.cfg.Subscribers.Tell(change)
 	}
 	a.checkRegistrable(members)
 	a.advanceJoin(ctx, viewPublished)
@@ -82,15 +81,6 @@ func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
 			}
 			return base64.StdEncoding.EncodeToString(keys.GetPrimaryKey())
 		},
-	}
-}
-
-func (a *gossipActor) notifySubscribers(ctx actor.Context, change *messages.MembersChanged) {
-	change.Pool = a.cfg.Pool
-	for _, s := range a.cfg.Subscribers {
-		if to := s.PID(); to != nil {
-			ctx.Send(to, change)
-		}
 	}
 }
 

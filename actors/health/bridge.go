@@ -16,7 +16,7 @@ import (
 
 // bridge sends the results of a runner's goroutines to the runner.
 type bridge struct {
-	self    ask.Address
+	self    ask.Own
 	timeout time.Duration
 }
 
@@ -56,7 +56,7 @@ func recoverPanic(ctx context.Context, run probe, log *zap.Logger) (r result) {
 }
 
 // deregister deregisters a service and logs a failure.
-func deregister(local ask.Address, service, check string, log *zap.Logger) {
+func deregister(local ask.Address[messages.Local], service, check string, log *zap.Logger) {
 	ctx, cancel := context.WithTimeout(context.Background(), deregisterInterval)
 	defer cancel()
 	if _, err := ask.Do(ctx, local, &messages.DeregisterService{ID: service, OverdueCheck: check}); err != nil {

@@ -57,7 +57,7 @@ type Config struct {
 	Logger *zap.Logger // required
 
 	View  *messages.Published[messages.LocalView] // required: the services and checks of this agent
-	Local ask.Address                             // required: receives the results
+	Local ask.Address[messages.Local]             // required: receives the results
 
 	NodeName string // required: an alias check of this node follows the checks of this agent
 
@@ -220,7 +220,7 @@ func (a *healthActor) Receive(ctx actor.Context) {
 		msg.Settle(a.lastPasses(), nil)
 	case *messages.ExtendTTL:
 		if h := a.runners[msg.ID]; h != nil && !h.failed && h.run.TTL > 0 {
-			ctx.Send(h.pid, msg)
+			ctx.Request(h.pid, msg)
 		}
 	case *deregisterDue:
 		a.deregisterOverdue(ctx, msg)
@@ -279,7 +279,7 @@ func viewOf(cfg *Config) *messages.LocalView {
 func (a *healthActor) resendDeadlines(ctx actor.Context) {
 	for _, h := range a.runners {
 		if h.run.TTL > 0 {
-			ctx.Send(h.pid, &resendDeadline{})
+			ctx.Request(h.pid, &resendDeadline{})
 		}
 	}
 }
@@ -297,7 +297,7 @@ func (a *healthActor) reevaluateAliases(ctx actor.Context, services ...string) {
 			due = slices.AppendSeq(due, maps.Keys(a.localAliases))
 		}
 		for _, h := range a.localAliases[due[0]] {
-			ctx.Send(h.pid, &reevaluate{})
+			ctx.Request(h.pid, &reevaluate{})
 			if own := view.Checks[h.id]; own != nil {
 				due = append(due, own.ServiceID)
 			}
@@ -330,7 +330,7 @@ func (a *healthActor) reportCheck(ctx actor.Context, msg *messages.ReportCheck) 
 		return
 	}
 	h.recordResult(msg.Status, time.Now())
-	ctx.Send(h.pid, msg)
+	ctx.Request(h.pid, msg)
 }
 
 // scheduleDeregister sets the timer for the next search for services that have been

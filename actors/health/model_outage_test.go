@@ -41,7 +41,7 @@ func (n *modelNode) port() uint16 { return uint16(n.name[0]) }
 // dnsObserver is the router and the DNS actor of a client agent, which has its own view of the pool, and a replica that can fall behind.
 // The model plays gossip, so it cannot show whether agents find each other again. The histories do that.
 type dnsObserver struct {
-	router    ask.Address
+	router    ask.Address[messages.Router]
 	responder messages.Published[messages.DNSResponder]
 	lan       messages.Published[messages.PoolView]
 	frozen    messages.Published[state.View] // the replica; nil while it is up to date
@@ -75,11 +75,11 @@ func (w *world) startObserver() {
 		}
 		return 0
 	}
-	actortest.Spawn(w.t, w.sys, dns.New(dns.Config{
+	actortest.Spawn[messages.Health](w.t, w.sys, dns.New(dns.Config{
 		Logger: zap.NewNop(), Domain: "consul.", Datacenter: "dc1", NodeName: "observer", Client: true, Omitted: set, Responder: &o.responder,
 		Rights: func() acl.Rights { return acl.Everything }, DNS: messages.DNSConfig{AllowStale: true}, View: view, Age: age,
 	}), dns.Name)
-	o.router = actortest.Spawn(w.t, w.sys, router.New(router.Config{
+	o.router = actortest.Spawn[messages.Router](w.t, w.sys, router.New(router.Config{
 		Logger: zap.NewNop(), Datacenter: "dc1", Client: true, LAN: &o.lan, Omitted: set, Catalog: view, Age: age,
 		Routes: new(messages.Published[messages.Routes]), Raft: new(messages.Published[messages.RaftStatus]),
 		InUse: func(messages.Server) bool { return false }, Certificates: func() *tls.Config { return nil },

@@ -49,13 +49,13 @@ type world struct {
 	results     map[string]chan level // by service ID
 	lan         messages.Published[messages.PoolView]
 	dns, nearby messages.Published[messages.DNSResponder]
-	raft        ask.Address
+	raft        ask.Address[messages.Raft]
 	observer    *dnsObserver
 	history     []string
 	stored      map[*modelInstance]level // the health in the catalog, which an outage freezes
 
 	mu     sync.Mutex // also guards the model's faults
-	leader ask.Address
+	leader ask.Address[messages.LeaderActor]
 	index  uint64
 	outage bool
 	rights map[string]acl.Rights      // by rules
@@ -63,8 +63,10 @@ type world struct {
 }
 
 type worldAgent struct {
-	dir                string
-	local, health, lan ask.Address
+	dir    string
+	local  ask.Address[messages.Local]
+	health ask.Address[messages.Health]
+	lan    ask.Address[messages.Gossip]
 }
 
 func newWorld(t *testing.T, random *rand.Rand) *world {
@@ -74,11 +76,11 @@ func newWorld(t *testing.T, random *rand.Rand) *world {
 			barrier.Answer(messages.Unit{})
 		}
 		return true
-	}).Address(w.sys)
+	}).Address[messages.Raft](w.sys)
 	w.rights, w.stored = map[string]acl.Rights{}, map[*modelInstance]level{}
 	w.lan.Publish(&messages.PoolView{})
 	for _, responder := range []*messages.Published[messages.DNSResponder]{&w.dns, &w.nearby} {
-		actortest.Spawn(t, w.sys, dns.New(dns.Config{
+		actortest.Spawn[messages.DNS](t, w.sys, dns.New(dns.Config{
 			Logger: zap.NewNop(), Domain: "consul.", Datacenter: "dc1", NodeName: "server", Locality: &wire.Locality{Region: "r", Zone: "a"},
 			View: w.store.View, Rights: func() acl.Rights { return acl.Everything }, Responder: responder,
 			DNS: messages.DNSConfig{AllowStale: true, LocalityAware: responder == &w.nearby},
@@ -116,7 +118,7 @@ func (w *world) addNode(name string, random *rand.Rand) *modelNode {
 			w.gossip(n, func(m *messages.Member) { m.Tags[healthtag.Name] = msg.Set[healthtag.Name] })
 		}
 		return true
-	}).Address(w.sys)}
+	}).Address[messages.Gossip](w.sys)}
 	return n
 }
 
@@ -148,8 +150,8 @@ func (w *world) must(err error) {
 	}
 }
 
-func (w *world) stop(a ask.Address) {
-	if a.PID() != nil {
+func (w *world) stop[P any](a ask.Address[P]) {
+	if a.Exists() {
 		w.must(w.sys.Root.StopFuture(a.PID()).Wait())
 	}
 	synctest.Wait()
@@ -174,7 +176,7 @@ func (w *world) startLeader() {
 	w.stop(w.leader)
 	status := new(messages.Published[messages.RaftStatus])
 	status.Publish(&messages.RaftStatus{State: messages.Leader, Term: 1})
-	next := actortest.Spawn(w.t, w.sys, leader.New(leader.Config{
+	next := actortest.Spawn[messages.LeaderActor](w.t, w.sys, leader.New(leader.Config{
 		Logger: zap.NewNop(), NodeName: "server", Datacenter: "dc1", Raft: w.raft, Status: status, LAN: &w.lan, ReconnectTimeout: modelNever,
 		Catalog:  func() leader.Catalog { return leader.CatalogOf(w.store.View()) },
 		Register: w.register(nil, &endpoint.Register), Deregister: w.deregister(nil),
@@ -217,16 +219,16 @@ func (w *world) startAgent(n *modelNode) {
 			m.Tags[healthtag.Name] = healthtag.Starting
 		}
 	})
-	var checker messages.Published[ask.Address]
+	var checker messages.Published[ask.Address[messages.Health]]
 	cfg.Health = actortest.NewProbeFunc(w.t, w.sys, fmt.Sprint("relay-", n.name, len(w.history)), func(ctx actor.Context) bool {
 		if to := checker.Load(); to != nil {
-			to.Tell(ctx.Message())
+			to.Unchecked[any]().Tell(ctx.Message())
 		}
 		return true
-	}).Address(w.sys)
-	a.local = actortest.Spawn(w.t, w.sys, local.New(cfg), local.Name)
+	}).Address[messages.Health](w.sys)
+	a.local = actortest.Spawn[messages.Local](w.t, w.sys, local.New(cfg), local.Name)
 	synctest.Wait()
-	health := actortest.Spawn(w.t, w.sys, New(Config{Logger: zap.NewNop(), View: view, Local: a.local, NodeName: n.name, newProbe: w.probe}), Name)
+	health := actortest.Spawn[messages.Health](w.t, w.sys, New(Config{Logger: zap.NewNop(), View: view, Local: a.local, NodeName: n.name, newProbe: w.probe}), Name)
 	a.health = health
 	checker.Publish(&health)
 	for _, i := range n.instances {
@@ -258,7 +260,7 @@ func (w *world) deliverResult(i *modelInstance) {
 	w.must(err)
 }
 
-func (w *world) request(i *modelInstance, r ask.Request[messages.Unit]) {
+func (w *world) request(i *modelInstance, r messages.Request[messages.Local, messages.Unit]) {
 	_, err := ask.Do(w.t.Context(), w.agents[i.node].local, r)
 	w.must(err)
 }

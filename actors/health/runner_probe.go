@@ -77,7 +77,7 @@ func (a *probeActor) startProbe(ctx actor.Context) {
 func (a *probeActor) probeDone(ctx actor.Context, msg *probeDone) {
 	if msg.result != nil {
 		a.status = a.handleResult(*msg.result)
-		ctx.Send(ctx.Parent(), &probed{ctx.Self(), msg.result.status, a.started})
+		ctx.Request(ctx.Parent(), &probed{ctx.Self(), msg.result.status, a.started})
 	}
 	if msg.finished {
 		a.cancel()

@@ -29,7 +29,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // fake of the actor local that records the messages it receives.
 type stage struct {
 	sys       *actor.ActorSystem
-	health    ask.Address
+	health    ask.Address[messages.Health]
 	parent    *actortest.Probe
 	view      *messages.Published[messages.LocalView]
 	logs      *observer.ObservedLogs
@@ -54,7 +54,7 @@ func newStage(t *testing.T, options ...func(*Config)) *stage {
 	s.view.Publish(&messages.LocalView{})
 	local := actortest.NewProbeFunc(t, s.sys, "local", s.local)
 	cfg := Config{
-		Logger: zap.New(core), View: s.view, Local: local.Address(s.sys), NodeName: "n1",
+		Logger: zap.New(core), View: s.view, Local: local.Address[messages.Local](s.sys), NodeName: "n1",
 		WatchNode: func(_ context.Context, _ acl.Caller, _ string, deliver func(NodeChecks, error)) {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -76,7 +76,7 @@ func newStage(t *testing.T, options ...func(*Config)) *stage {
 	for _, option := range options {
 		option(&cfg)
 	}
-	s.health, s.parent = actortest.Parent(t, s.sys, New(cfg), Name)
+	s.health, s.parent = actortest.Parent[messages.Health](t, s.sys, New(cfg), Name)
 	synctest.Wait()
 	return s
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -49,7 +50,7 @@ func (a *healthActor) syncRunners(ctx actor.Context, ids []string, resuming bool
 	}
 	if !resuming {
 		for _, id := range append(changes.reregistered, changes.start...) {
-			ctx.Send(a.runners[id].pid, &registered{})
+			ctx.Request(a.runners[id].pid, &registered{})
 		}
 	}
 }
@@ -144,6 +145,6 @@ func (a *healthActor) restart(ctx actor.Context, msg *restartDue) {
 }
 
 // sendResult sends a result to local and does not wait for an answer.
-func sendResult(local interface{ Tell(any) }, id string, r result) {
+func sendResult(local ask.Address[messages.Local], id string, r result) {
 	local.Tell(&messages.SetCheckStatus{ID: id, Status: r.status, Output: r.output})
 }

@@ -147,15 +147,15 @@ func agentLeave(r *request) (*answer, error) {
 }
 
 // pool returns the gossip actor of a pool.
-func (r *request) pool(wan bool) (ask.Address, error) {
+func (r *request) pool(wan bool) (ask.Address[messages.Gossip], error) {
 	if !wan {
 		return r.api.cfg.GossipLAN, nil
 	}
 	if !r.api.cfg.Facts.Server {
-		return ask.Address{}, newError(http.StatusInternalServerError, "the WAN pool is for servers only, and this agent is a client")
+		return ask.Address[messages.Gossip]{}, newError(http.StatusInternalServerError, "the WAN pool is for servers only, and this agent is a client")
 	}
-	if r.api.cfg.GossipWAN.PID() == nil {
-		return ask.Address{}, messages.ErrNoWANPool
+	if !r.api.cfg.GossipWAN.Exists() {
+		return ask.Address[messages.Gossip]{}, messages.ErrNoWANPool
 	}
 	return r.api.cfg.GossipWAN, nil
 }

@@ -35,7 +35,7 @@ const (
 // auditor sends completed requests to the audit log, one batch at a time.
 type auditor struct {
 	log      *zap.Logger
-	to       ask.Address
+	to       ask.Address[messages.Audit]
 	draining context.Context // once it is done, batches are not delayed
 
 	conditions condition.Reporter
@@ -59,7 +59,7 @@ type auditBatch struct {
 
 // newAuditor returns nil if there is no audit log.
 func newAuditor(draining context.Context, cfg *Config) *auditor {
-	if cfg.Audit.PID() == nil {
+	if !cfg.Audit.Exists() {
 		return nil
 	}
 	done := make(chan struct{})

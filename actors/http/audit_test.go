@@ -42,10 +42,10 @@ func TestAudit(t *testing.T) {
 		msg.Refuse(messages.ErrUnavailable)
 		return true
 	}
-	s.cfg.Audit = s.probe(t, "audit")
+	s.cfg.Audit = s.probe[messages.Audit](t, "audit")
 	sys := actortest.System(t)
 	supervisor := actortest.NewProbe(t, sys, "supervisor")
-	s.cfg.Conditions.Supervisor = supervisor.Address(sys)
+	s.cfg.Conditions.Supervisor = supervisor.Address[messages.Supervisor](sys)
 	a := s.api(t)
 	for request, want := range map[string]string{
 		"GET /v1/status/leader?token=secret": "GET /v1/status/leader?token=%3Chidden%3E 192.0.2.1:1234 curl OK",
@@ -86,7 +86,7 @@ func TestAuditResolvesTokenInFlight(t *testing.T) {
 		}
 		return ok
 	}
-	s.cfg.Audit = s.probe(t, "audit")
+	s.cfg.Audit = s.probe[messages.Audit](t, "audit")
 	a := s.api(t)
 	var inFlight []int
 	a.cfg.Invoker = dispatch.New(dispatch.Config{View: state.NewStore().View, Rights: func(acl.Caller) acl.Rights {
@@ -122,7 +122,7 @@ func (d *auditDisk) Write(p []byte) (int, error) {
 
 func startAuditor(draining context.Context, t *testing.T, disk *auditDisk) (*auditor, *observer.ObservedLogs) {
 	core, logs := observer.New(zap.WarnLevel)
-	to, _ := actortest.Parent(t, actortest.System(t), audit.New(audit.Config{Logger: zap.NewNop(), Out: disk}), audit.Name)
+	to, _ := actortest.Parent[messages.Audit](t, actortest.System(t), audit.New(audit.Config{Logger: zap.NewNop(), Out: disk}), audit.Name)
 	return newAuditor(draining, &Config{Logger: zap.New(core), Audit: to}), logs
 }
 

@@ -49,14 +49,23 @@ type Config struct {
 
 	// The actors that some routes ask directly. Required, except GossipWAN and Raft on client
 	// agents.
-	Certs, Event, GossipLAN, GossipWAN, Health, Leave, Local, Logs, Raft, Supervisor, Tokens ask.Address
+	Certs                ask.Address[messages.Certs]
+	Event                ask.Address[messages.Event]
+	GossipLAN, GossipWAN ask.Address[messages.Gossip]
+	Health               ask.Address[messages.Health]
+	Leave                ask.Address[messages.Leave]
+	Local                ask.Address[messages.Local]
+	Logs                 ask.Address[messages.Logs]
+	Raft                 ask.Address[messages.Raft]
+	Supervisor           ask.Address[messages.Supervisor]
+	Tokens               ask.Address[messages.Tokens]
 
 	// Audit is the address for answered requests. Optional: there is no audit log.
-	Audit ask.Address
+	Audit ask.Address[messages.Audit]
 	// Conditions receives the failures of the audit log. Optional.
 	Conditions condition.Reporter
 	// Mesh knows the proxies that this agent configures. Required with HasMesh.
-	Mesh    ask.Address
+	Mesh    ask.Address[messages.Mesh]
 	HasMesh bool
 
 	// The state that the gossip actors and the raft actor publish. WANView and RaftStatus are nil

@@ -92,11 +92,11 @@ func (s *sockets) url(address, path string) string {
 const anyPort = "127.0.0.1:0"
 
 // listen starts the actor on a free port and waits until it is ready.
-func (s *testAgent) listen(t testing.TB) (ask.Address, *actortest.Probe, *sockets) {
+func (s *testAgent) listen(t testing.TB) (ask.Address[messages.HTTP], *actortest.Probe, *sockets) {
 	t.Helper()
 	socks := &sockets{}
 	s.cfg.Addrs, s.cfg.Listen = []string{anyPort}, socks.listen
-	addr, parent := actortest.Parent(t, s.sys, New(s.cfg), Name)
+	addr, parent := actortest.Parent[messages.HTTP](t, s.sys, New(s.cfg), Name)
 	actortest.AwaitReady(t, parent)
 	return addr, parent, socks
 }
@@ -146,7 +146,7 @@ func TestSeveralAddresses(t *testing.T) {
 	s := newTestAgent(t)
 	socks := &sockets{}
 	s.cfg.Addrs, s.cfg.Listen = []string{"127.0.0.1:0", agenttest.FreeAddr(t).String()}, socks.listen
-	_, parent := actortest.Parent(t, s.sys, New(s.cfg), Name)
+	_, parent := actortest.Parent[messages.HTTP](t, s.sys, New(s.cfg), Name)
 	actortest.AwaitReady(t, parent)
 	for _, address := range s.cfg.Addrs {
 		if got, _ := mustDo(t, client(t), "GET", socks.url(address, "/"), ""); got.StatusCode != http.StatusOK {
@@ -165,7 +165,7 @@ func TestPortTaken(t *testing.T) {
 	free := &sockets{}
 	s.cfg.Addrs = []string{anyPort, l.Addr().String()}
 	s.cfg.Listen = free.listen
-	_, parent := actortest.Parent(t, s.sys, New(s.cfg), Name)
+	_, parent := actortest.Parent[messages.HTTP](t, s.sys, New(s.cfg), Name)
 	failed := actortest.Next[*messages.StartFailed](t, parent)
 	for _, want := range []string{l.Addr().String(), "address already in use", "ports.http", "-http-port"} {
 		if !strings.Contains(failed.Err.Error(), want) {
@@ -182,7 +182,7 @@ func TestPortTaken(t *testing.T) {
 func TestAddressNotHere(t *testing.T) {
 	s := newTestAgent(t)
 	s.cfg.Addrs = []string{"192.0.2.1:0"}
-	_, parent := actortest.Parent(t, s.sys, New(s.cfg), Name)
+	_, parent := actortest.Parent[messages.HTTP](t, s.sys, New(s.cfg), Name)
 	failed := actortest.Next[*messages.StartFailed](t, parent)
 	if !strings.Contains(failed.Err.Error(), "client_addr") {
 		t.Errorf("%q does not say what to do", failed.Err)
@@ -201,7 +201,7 @@ func TestRestart(t *testing.T) {
 	socks.mu.Lock()
 	socks.bindFailures, socks.bindErr = 2, syscall.EADDRINUSE // the system has not freed the port yet
 	socks.mu.Unlock()
-	addr.Tell(&socketFailed{server: &transport.Server{}, err: errors.New("error of a previous server")})
+	addr.Unchecked[any]().Tell(&socketFailed{server: &transport.Server{}, err: errors.New("error of a previous server")})
 	socks.breakAll()
 	actortest.AwaitReady(t, parent)
 	got, text := mustDo(t, c, "GET", socks.url(anyPort, "/v1/kv/a?raw"), "")
@@ -224,7 +224,7 @@ func TestRestartFails(t *testing.T) {
 }
 
 // requestDrain sends a Drain and returns the report.
-func requestDrain(t *testing.T, s *testAgent, addr ask.Address, leave *actortest.Probe, budget time.Duration) *messages.StepDone {
+func requestDrain(t *testing.T, s *testAgent, addr ask.Address[messages.HTTP], leave *actortest.Probe, budget time.Duration) *messages.StepDone {
 	t.Helper()
 	s.sys.Root.RequestWithCustomSender(addr.PID(), &messages.Drain{Step: 7, Budget: budget}, leave.PID())
 	done := actortest.Next[*messages.StepDone](t, leave)
@@ -358,7 +358,7 @@ func TestRestartAfterDrain(t *testing.T) {
 	addr, parent, socks := s.listen(t)
 	leave := actortest.NewProbe(t, s.sys, "coordinator")
 	requestDrain(t, s, addr, leave, time.Minute)
-	addr.Tell((*socketFailed)(nil)) // makes the actor fail
+	addr.Unchecked[any]().Tell((*socketFailed)(nil)) // makes the actor fail
 	actortest.AwaitReady(t, parent)
 	if _, _, err := do(client(t), "GET", socks.url(anyPort, "/"), ""); err == nil {
 		t.Error("it listens again")

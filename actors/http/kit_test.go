@@ -71,7 +71,7 @@ func newTestAgent(t testing.TB) *testAgent {
 	t.Helper()
 	core, logs := observer.New(zap.DebugLevel)
 	s := &testAgent{sys: actortest.System(t), fsm: catalog.NewFSM(), logs: logs, index: 1, handlers: map[string]func(actor.Context) bool{}}
-	raft := actortest.NewProbeFunc(t, s.sys, "raft", s.raft).Address(s.sys)
+	raft := actortest.NewProbeFunc(t, s.sys, "raft", s.raft).Address[messages.Raft](s.sys)
 	s.lead()
 	s.publishPools()
 	s.local = newFakeLocal()
@@ -83,21 +83,21 @@ func newTestAgent(t testing.TB) *testAgent {
 			Features:   operations.WithoutActors(),
 			Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Raft: raft, WAN: &s.wan, QueryConfig: messages.QueryConfig{Hold: 50 * time.Millisecond},
 			ACL: endpoint.ACLSettings{Enabled: true, DefaultPolicy: "deny", DownPolicy: "extend-cache", NodeName: nodeName}, // the routes need Defaults, too
-			Authority: actortest.Spawn(t, s.sys, authority.New(authority.Config{
+			Authority: actortest.Spawn[messages.Authority](t, s.sys, authority.New(authority.Config{
 				Logger: zap.NewNop(), Datacenter: "dc1", Raft: raft, Status: &s.status, View: s.fsm.View, Published: new(messages.Published[messages.CAHealth]),
 			}), authority.Name),
-			Sessions: s.probe(t, "session"), Follow: func(q *querycache.Query) { go q.Follow(t.Context()) },
+			Sessions: s.probe[messages.Session](t, "session"), Follow: func(q *querycache.Query) { go q.Follow(t.Context()) },
 		}),
 		Raft:       raft,
 		Certs:      s.certs(t),
-		Event:      s.probe(t, "event"),
-		GossipLAN:  s.probe(t, "gossip-lan"),
-		GossipWAN:  s.probe(t, "gossip-wan"),
-		Health:     s.probe(t, "health"),
-		Leave:      s.probe(t, "leave"),
-		Local:      s.probe(t, "local"),
-		Logs:       s.probe(t, "logs"),
-		Supervisor: s.probe(t, "supervisor"),
+		Event:      s.probe[messages.Event](t, "event"),
+		GossipLAN:  s.probe[messages.Gossip](t, "gossip-lan"),
+		GossipWAN:  s.probe[messages.Gossip](t, "gossip-wan"),
+		Health:     s.probe[messages.Health](t, "health"),
+		Leave:      s.probe[messages.Leave](t, "leave"),
+		Local:      s.probe[messages.Local](t, "local"),
+		Logs:       s.probe[messages.Logs](t, "logs"),
+		Supervisor: s.probe[messages.Supervisor](t, "supervisor"),
 		LANView:    &s.lan,
 		WANView:    &s.wan,
 		RaftStatus: &s.status,
@@ -129,8 +129,8 @@ func newTestAgent(t testing.TB) *testAgent {
 }
 
 // certs starts the actor that has the certificates of services.
-func (s *testAgent) certs(t testing.TB) ask.Address {
-	at, _ := actortest.Parent(t, s.sys, certs.New(certs.Config{
+func (s *testAgent) certs(t testing.TB) ask.Address[messages.Certs] {
+	at, _ := actortest.Parent[messages.Certs](t, s.sys, certs.New(certs.Config{
 		Logger: zap.NewNop(), Keychain: certs.NewKeychain("dc1", "consul."),
 		IssueLeaf: func(ctx context.Context, r *messages.GetLeaf) (*wire.IssuedCert, error) {
 			return certs.IssueLeaf(ctx, s.cfg.Invoker.As(acl.Token(r.Token.Reveal())), r)
@@ -171,11 +171,11 @@ func (fakeMetrics) Stream(ctx context.Context, to metrics.Encoder) {
 func (f fakeMetrics) Prometheus() http.Handler { return f.prometheus }
 
 // probe starts an actor that passes its messages to s.handlers[name].
-func (s *testAgent) probe(t testing.TB, name string) ask.Address {
+func (s *testAgent) probe[P any](t testing.TB, name string) ask.Address[P] {
 	return actortest.NewProbeFunc(t, s.sys, name, func(ctx actor.Context) bool {
 		handle := s.handlers[name]
 		return handle != nil && handle(ctx)
-	}).Address(s.sys)
+	}).Address[P](s.sys)
 }
 
 func (s *testAgent) raft(ctx actor.Context) bool {

@@ -17,7 +17,7 @@ import (
 func TestDeniedTTLUpdateNotifiesLocal(t *testing.T) {
 	s := newTestAgent(t)
 	local := actortest.NewProbe(t, s.sys, "denied")
-	s.cfg.Local = local.Address(s.sys)
+	s.cfg.Local = local.Address[messages.Local](s.sys)
 	s.cfg.Invoker = dispatch.New(dispatch.Config{
 		Datacenter: "dc1", View: s.fsm.View, Status: &s.status,
 		Rights: func(acl.Caller) acl.Rights { return &acl.Unresolved{Err: wire.ErrACLNotFound} },
@@ -62,7 +62,7 @@ func TestTTLUpdateIsReportedWhileItWaits(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newTestAgent(t)
 				local := actortest.NewProbe(t, s.sys, "waiting")
-				s.cfg.Local = local.Address(s.sys)
+				s.cfg.Local = local.Address[messages.Local](s.sys)
 				lookUp := sync.OnceValue(func() acl.Rights { time.Sleep(tt.lookup); return tt.rights })
 				s.cfg.Invoker = dispatch.New(dispatch.Config{
 					Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Rights: func(acl.Caller) acl.Rights { return lookUp() },

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/request/quota"
 	"github.com/actor-consul/consul/messages"
@@ -28,7 +27,7 @@ func (r *request) registerLocalService(msg *messages.RegisterService) (*answer, 
 	if _, err := changeLocal(r, msg); err != nil {
 		return nil, err
 	}
-	var undo ask.Request[messages.Unit]
+	var undo messages.Request[messages.Local, messages.Unit]
 	for one, after := msg, r.local(); one != nil; one = one.Sidecar {
 		id := one.Service.ID
 		if undo == nil && before.Services[id] == nil { // a sidecar is deregistered with its service
@@ -55,7 +54,7 @@ func (r *request) registerLocalCheck(msg *messages.RegisterCheck) (*answer, erro
 	if _, err := changeLocal(r, msg); err != nil {
 		return nil, err
 	}
-	var undo ask.Request[messages.Unit]
+	var undo messages.Request[messages.Local, messages.Unit]
 	if before == nil {
 		undo = &messages.DeregisterCheck{ID: id, Authorizer: msg.Authorizer}
 	}
@@ -69,7 +68,7 @@ func (r *request) registerLocalCheck(msg *messages.RegisterCheck) (*answer, erro
 // reportRejection returns an error if the servers have rejected a registration for a lasting reason. undo removes a new registration,
 // so that rejected data does not accumulate at the agent, and is nil for an update. Other reasons are only a warning, because they
 // resolve themselves, for example when a token has been replicated.
-func (r *request) reportRejection(kind, id, reason string, undo ask.Request[messages.Unit]) error {
+func (r *request) reportRejection(kind, id, reason string, undo messages.Request[messages.Local, messages.Unit]) error {
 	var status int
 	switch err := wire.RemoteError(reason); {
 	case reason == "":

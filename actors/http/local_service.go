@@ -317,7 +317,7 @@ func (a *api) localAuthorizer(token string) messages.LocalAuthorizer {
 const syncTimeout = 3 * time.Second
 
 // changeLocal sends a change to the local actor and waits until it is in the catalog.
-func changeLocal(r *request, msg ask.Request[messages.Unit]) (*answer, error) {
+func changeLocal(r *request, msg messages.Request[messages.Local, messages.Unit]) (*answer, error) {
 	if _, err := ask.Do(r.Context(), r.api.cfg.Local, msg); err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ func newOperatorAgent(t *testing.T) *operatorAgent {
 			return b.raft(ctx)
 		}
 		return true
-	}).Address(b.sys)
+	}).Address[messages.Raft](b.sys)
 	b.cfg.Invoker = dispatch.New(dispatch.Config{
 		Datacenter: "dc1", View: b.fsm.View, Status: &b.status, Raft: raft, Autopilot: &b.autopilot, QueryConfig: messages.QueryConfig{Hold: 50 * time.Millisecond},
 	})

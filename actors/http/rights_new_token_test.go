@@ -47,7 +47,7 @@ func TestFollowerAsksLeaderAboutNewToken(t *testing.T) {
 			request.Answer(messages.Leaf{Cert: new(wire.IssuedCert)})
 		}
 		return ok
-	}).Address(s.sys)
+	}).Address[messages.Certs](s.sys)
 	a := s.api(t)
 	for token, want := range map[string]struct{ status, questions int }{
 		"new": {http.StatusOK, 2}, "old": {http.StatusForbidden, 0},

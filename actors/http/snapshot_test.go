@@ -36,7 +36,7 @@ func newSnapshotAgent(t *testing.T) *testAgent {
 			return s.raft(ctx)
 		}
 		return true
-	}).Address(s.sys)
+	}).Address[messages.Raft](s.sys)
 	s.cfg.Invoker = dispatch.New(dispatch.Config{
 		Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Raft: keeper, QueryConfig: messages.QueryConfig{Hold: 50 * time.Millisecond},
 	})

@@ -35,7 +35,7 @@ type httpsAgent struct {
 	*sockets
 	log    *observer.ObservedLogs
 	logged chan struct{} // gets a value after each log line, unless it is full
-	certs  ask.Address
+	certs  ask.Address[messages.Certs]
 }
 
 const (
@@ -48,7 +48,7 @@ func startHTTPS(t *testing.T, section messages.TLSSection) *httpsAgent {
 	s := newTestAgent(t)
 	core, log := observer.New(zap.WarnLevel)
 	keys := certs.NewKeychain("dc1", "consul.")
-	at, parent := actortest.Parent(t, s.sys, certs.New(certs.Config{
+	at, parent := actortest.Parent[messages.Certs](t, s.sys, certs.New(certs.Config{
 		Logger: zap.NewNop(), Keychain: keys, TLS: messages.TLSConfig{HTTPS: section},
 	}), certs.Name)
 	actortest.AwaitReady(t, parent)
@@ -62,9 +62,9 @@ func startHTTPS(t *testing.T, section messages.TLSSection) *httpsAgent {
 	})
 	socks := &sockets{}
 	s.cfg.Logger, s.cfg.TLS, s.cfg.Listen = zap.New(core, hook), keys.HTTPS(), socks.listen
-	s.cfg.Audit, _ = actortest.Parent(t, s.sys, audit.New(audit.Config{Logger: zap.NewNop(), Out: io.Discard}), audit.Name)
+	s.cfg.Audit, _ = actortest.Parent[messages.Audit](t, s.sys, audit.New(audit.Config{Logger: zap.NewNop(), Out: io.Discard}), audit.Name)
 	s.cfg.Addrs, s.cfg.TLSAddrs = []string{httpAddr}, []string{httpsAddr}
-	_, parent = actortest.Parent(t, s.sys, New(s.cfg), Name)
+	_, parent = actortest.Parent[messages.HTTP](t, s.sys, New(s.cfg), Name)
 	actortest.AwaitReady(t, parent)
 	return &httpsAgent{socks, log, logged, at}
 }
@@ -234,7 +234,7 @@ func TestUnixSocket(t *testing.T) {
 	path := filepath.Join(dir, "s")
 	s := newTestAgent(t)
 	s.cfg.Addrs, s.cfg.Socket = []string{"unix://" + path}, listener.SocketFile{Mode: "0600"}
-	_, parent := actortest.Parent(t, s.sys, New(s.cfg), Name)
+	_, parent := actortest.Parent[messages.HTTP](t, s.sys, New(s.cfg), Name)
 	actortest.AwaitReady(t, parent)
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the file is %v, %v", info, err)
@@ -253,7 +253,7 @@ func TestUnixSocket(t *testing.T) {
 	}
 
 	s.cfg.Addrs = []string{"unix://" + filepath.Join(dir, "nowhere", "s")}
-	_, parent = actortest.Parent(t, s.sys, New(s.cfg), "second")
+	_, parent = actortest.Parent[messages.HTTP](t, s.sys, New(s.cfg), "second")
 	if got := actortest.Next[*messages.StartFailed](t, parent); !strings.Contains(got.Err.Error(), "choose another path with addresses.http") {
 		t.Errorf("err = %v", got.Err)
 	}

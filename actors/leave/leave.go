@@ -41,9 +41,8 @@ const deliveryTimeout = 500 * time.Millisecond
 
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
-	Logger *zap.Logger            // required
-	Plan   []Step                 // required
-	Owners map[string]ask.Address // required: the addresses of the actors that own the steps
+	Logger *zap.Logger // required
+	Plan   []Step      // required
 
 	DiskLatency func() time.Duration // of the servers; optional
 
@@ -53,6 +52,21 @@ type Config struct {
 	// is neither forced nor caused by a signal is refused with that error. Objection may
 	// block; its context ends with the actor. Optional.
 	Objection func(context.Context) error
+}
+
+// A Turn holds the arguments of a step's request.
+type Turn struct {
+	Step   messages.StepID
+	Budget time.Duration
+	Force  bool
+}
+
+// Send sends a step's request to its owner.
+type Send func(actor.Context, Turn)
+
+// To pairs an owner with a request that it handles.
+func To[P any](owner ask.Address[P], request func(Turn) P) Send {
+	return func(ctx actor.Context, t Turn) { owner.Request(ctx, request(t)) }
 }
 
 // New returns the producer of a leave actor.
@@ -222,8 +236,7 @@ func (a *leaveActor) step(ctx actor.Context) {
 // requestStep sends the request for a step to its owner. An answer that arrives before
 // the step has started is ignored.
 func (a *leaveActor) requestStep(ctx actor.Context, at int) {
-	s := a.plan[at]
-	ctx.Request(a.cfg.Owners[s.Owner].PID(), s.Make(messages.StepID(at), s.Budget, a.force))
+	a.plan[at].Send(ctx, Turn{Step: messages.StepID(at), Budget: a.plan[at].Budget, Force: a.force})
 }
 
 func (a *leaveActor) stepDone(ctx actor.Context, msg *messages.StepDone) {

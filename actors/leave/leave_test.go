@@ -25,12 +25,17 @@ func plan(names ...string) []Step {
 	for _, n := range names {
 		p = append(p, Step{
 			Name: n, Owner: "owner", Budget: time.Second,
-			Make: func(id messages.StepID, budget time.Duration, _ bool) messages.Step {
-				return &messages.Drain{Step: id, Budget: budget}
-			},
 		})
 	}
 	return p
+}
+
+// ownedBy makes each step a Drain to the owner.
+func ownedBy(owner ask.Address[*messages.Drain], steps []Step) []Step {
+	for i := range steps {
+		steps[i].Send = To(owner, func(t Turn) *messages.Drain { return &messages.Drain{Step: t.Step, Budget: t.Budget} })
+	}
+	return steps
 }
 
 // TestLeave runs plans with an owner that behaves as the name of each step says.
@@ -68,9 +73,8 @@ func TestLeave(t *testing.T) {
 					}
 					return true
 				})
-				leave, parent := actortest.Parent(t, sys, New(Config{
-					Logger: zap.NewNop(), Plan: steps,
-					Owners: map[string]ask.Address{"owner": owner.Address(sys)},
+				leave, parent := actortest.Parent[messages.Leave](t, sys, New(Config{
+					Logger: zap.NewNop(), Plan: ownedBy(owner.Address[*messages.Drain](sys), steps),
 				}), Name)
 
 				begun, err := ask.Do(t.Context(), leave, &messages.BeginLeave{Why: "test"})
@@ -117,8 +121,8 @@ func TestStay(t *testing.T) {
 			}
 			return ok
 		})
-		leave, parent := actortest.Parent(t, sys, New(Config{
-			Logger: zap.NewNop(), Plan: steps, Owners: map[string]ask.Address{"owner": owner.Address(sys)},
+		leave, parent := actortest.Parent[messages.Leave](t, sys, New(Config{
+			Logger: zap.NewNop(), Plan: ownedBy(owner.Address[*messages.Drain](sys), steps),
 		}), Name)
 		for _, msg := range []*messages.BeginLeave{{Why: "terminated", Signal: true, Stay: true}, {Why: "consul leave", Force: true}} {
 			begun, err := ask.Do(t.Context(), leave, msg)
@@ -164,8 +168,8 @@ func TestAhead(t *testing.T) {
 			time.AfterFunc(time.Until(until), func() { root.Send(sender, &messages.StepDone{Step: d.Step, Note: "done"}) })
 			return true
 		})
-		leave, parent := actortest.Parent(t, sys, New(Config{
-			Logger: zap.NewNop(), Plan: steps, Owners: map[string]ask.Address{"owner": owner.Address(sys)},
+		leave, parent := actortest.Parent[messages.Leave](t, sys, New(Config{
+			Logger: zap.NewNop(), Plan: ownedBy(owner.Address[*messages.Drain](sys), steps),
 		}), Name)
 		began := time.Now()
 		leave.Tell(&messages.BeginLeave{Why: "test"})
@@ -186,7 +190,7 @@ func TestAhead(t *testing.T) {
 func TestUnconfirmedDelivery(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := actortest.System(t)
-		leave, parent := actortest.Parent(t, sys, New(Config{Logger: zap.NewNop()}), Name)
+		leave, parent := actortest.Parent[messages.Leave](t, sys, New(Config{Logger: zap.NewNop()}), Name)
 		if _, err := ask.Do(t.Context(), leave, &messages.BeginLeave{}); err != nil {
 			t.Fatal(err)
 		}
@@ -212,9 +216,8 @@ func TestSecondRequestWatchesTheSameLeave(t *testing.T) {
 			}
 			return true
 		})
-		leave := actortest.Spawn(t, sys, New(Config{
-			Logger: zap.NewNop(), Plan: plan("first", "second"),
-			Owners: map[string]ask.Address{"owner": owner.Address(sys)},
+		leave := actortest.Spawn[messages.Leave](t, sys, New(Config{
+			Logger: zap.NewNop(), Plan: ownedBy(owner.Address[*messages.Drain](sys), plan("first", "second")),
 		}), Name)
 		for range 2 {
 			begun, err := ask.Do(t.Context(), leave, &messages.BeginLeave{})
@@ -252,7 +255,7 @@ func TestObjection(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				objection := errors.New("the quorum")
-				leave, parent := actortest.Parent(t, actortest.System(t), New(Config{
+				leave, parent := actortest.Parent[messages.Leave](t, actortest.System(t), New(Config{
 					Logger: zap.NewNop(), Objection: func(context.Context) error { return objection },
 				}), Name)
 				_, err := ask.Do(t.Context(), leave, &tt.begin)
@@ -274,7 +277,7 @@ func TestObjection(t *testing.T) {
 func TestLeaveDuringObjectionCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		objection, release := errors.New("the quorum"), make(chan struct{})
-		leave, parent := actortest.Parent(t, actortest.System(t), New(Config{
+		leave, parent := actortest.Parent[messages.Leave](t, actortest.System(t), New(Config{
 			Logger: zap.NewNop(),
 			Objection: func(context.Context) error {
 				<-release
@@ -311,7 +314,7 @@ func TestLeaveDuringObjectionCheck(t *testing.T) {
 func TestStopWhileWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := actortest.System(t)
-		leave, _ := actortest.Parent(t, sys, New(Config{
+		leave, _ := actortest.Parent[messages.Leave](t, sys, New(Config{
 			Logger: zap.NewNop(),
 			Objection: func(ctx context.Context) error {
 				<-ctx.Done()

@@ -23,8 +23,7 @@ type Step struct {
 	// Commits says that the step waits for Raft's disk writes, so its budget grows on a slow disk.
 	Commits bool
 
-	// Make returns the request to the owner.
-	Make func(id messages.StepID, budget time.Duration, force bool) messages.Step
+	Send Send // see To
 }
 
 // stopping returns the steps of a plan for an agent that stops without leaving.

@@ -121,7 +121,7 @@ func TestLeaderJoinsARebuiltServer(t *testing.T) {
 			}))
 			_, followers := leaderOf(t, newCluster(t, func(c *Config) {
 				overPipes(c)
-				c.Gossip = ask.At(sys, gossip)
+				c.Gossip = ask.At[messages.Gossip](sys, gossip)
 				c.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
 					stats, err := probeServer(ctx, address)
 					if err == nil && stats.Self.ID == "new" && name != "other_name" {

@@ -140,8 +140,7 @@ func (a *raftActor) archiveReceived(msg *archiveReceived) {
 // stateReplaced notifies the actors that keep the catalog up to date. They have to
 // compare it with their own data again.
 func (a *raftActor) stateReplaced() {
-	a.cfg.Leader.Tell(&messages.StateRestored{})
-	a.cfg.Local.Tell(&messages.StateRestored{})
+	a.cfg.Subscribers.Tell(&messages.StateRestored{})
 }
 
 // stateReplaced is called by the fsm. A restore while the log is being opened is not

@@ -58,7 +58,7 @@ func TestArchive(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newServer(t, "a", func(c *Config) { c.Bootstrap, c.DataDir = true, dir })
 			probe := actortest.NewProbe(t, s.sys, "local")
-			s.cfg.Local = probe.Address(s.sys)
+			s.cfg.Subscribers = append(s.cfg.Subscribers, probe.Address[messages.Local](s.sys))
 			s.start().leads()
 			s.mustPut("x", "y")
 			saved := s.save()

@@ -38,7 +38,7 @@ func newStallingCluster(t *testing.T) *stallingCluster {
 
 func (c *stallingCluster) stall(s *testServer, d time.Duration) {
 	c.stalls[s.cfg.NodeID].Store(int64(d))
-	s.addr.Tell(&clusterLearned{})
+	s.addr.Unchecked[any]().Tell(&clusterLearned{})
 }
 
 // watch lets time pass, and reports whether the leader has called its actor hung meanwhile. No follower may oppose the leader.

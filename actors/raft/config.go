@@ -40,11 +40,9 @@ type Config struct {
 
 	Status *messages.Published[messages.RaftStatus] // required: the status is published here
 	Pool   *messages.Published[messages.PoolView]   // the LAN pool; nil: the addresses in the peer set are used
-	Leader ask.Address                              // gets LeadershipChanged and NewLeader
-	Local  ask.Address                              // gets NewLeader
-	Gossip ask.Address                              // gets SetTags with the cluster ID, and JoinPool; optional
-	// Watchers get LeadershipChanged and NewLeader, after Leader. Optional.
-	Watchers []ask.Address
+	Gossip ask.Address[messages.Gossip]             // gets SetTags with the cluster ID, and JoinPool; optional
+
+	Subscribers ask.Subscribers[messages.RaftEvent] // optional
 
 	Conditions condition.Reporter // optional
 

@@ -445,7 +445,7 @@ func TestFailingElectionsAreReported(t *testing.T) {
 		all := newCluster(t, func(c *Config) {
 			cut.connect(c)
 			if c.NodeID == "a" {
-				c.Conditions.Supervisor = status.Address(sys)
+				c.Conditions.Supervisor = status.Address[messages.Supervisor](sys)
 			}
 		})
 		expect := func(when string, want bool) {

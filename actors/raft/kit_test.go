@@ -106,7 +106,7 @@ type testServer struct {
 	ln     net.Listener
 
 	up     atomic.Bool
-	addr   ask.Address
+	addr   ask.Address[messages.Raft]
 	parent *actortest.Probe
 	stop   func()
 }
@@ -124,12 +124,12 @@ func newServer(t testing.TB, id string, change func(*Config)) *testServer {
 		status: &messages.Published[messages.RaftStatus]{}}
 	s.leader = actortest.NewProbe(t, s.sys, "leader")
 	s.cfg = Config{
-		Logger:    zap.New(core),
-		Library:   hclog.NewNullLogger(),
-		NodeID:    id,
-		Advertise: ln.Addr().String(),
-		Status:    s.status,
-		Leader:    s.leader.Address(s.sys),
+		Logger:      zap.New(core),
+		Library:     hclog.NewNullLogger(),
+		NodeID:      id,
+		Advertise:   ln.Addr().String(),
+		Status:      s.status,
+		Subscribers: []ask.Receiver{s.leader.Address[messages.LeaderActor](s.sys)},
 
 		SegmentSize: 1 << 20,
 		Probe:       probeServer,
@@ -198,7 +198,7 @@ func (s *testServer) listen() {
 
 var addrLock sync.Mutex // guards testServer.addr, which changes when a server is started again
 
-func (s *testServer) address() ask.Address {
+func (s *testServer) address() ask.Address[messages.Raft] {
 	addrLock.Lock()
 	defer addrLock.Unlock()
 	return s.addr
@@ -229,7 +229,7 @@ func (s *testServer) spawn() {
 	})
 	pid := s.sys.Root.SpawnPrefix(props, "parent")
 	addrLock.Lock()
-	s.addr = ask.At(s.sys, <-child)
+	s.addr = ask.At[messages.Raft](s.sys, <-child)
 	addrLock.Unlock()
 	s.parent = got
 	s.up.Store(true)
@@ -297,7 +297,7 @@ func (s *testServer) mustPut(words ...string) {
 	}
 }
 
-func do[R any](s *testServer, req ask.Request[R]) (R, error) {
+func do[R any](s *testServer, req messages.Request[messages.Raft, R]) (R, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	return ask.Do(ctx, s.addr, req)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -177,10 +178,6 @@ func (n *node) transfer(h *handover, to messages.RaftServer) {
 // replyTo returns a function that reports the result of a step in the leave plan. Any
 // goroutine may call it.
 func replyTo(ctx actor.Context, step messages.StepID) func(note string, err error) {
-	root, to := ctx.ActorSystem().Root, ctx.Sender()
-	return func(note string, err error) {
-		if to != nil {
-			root.Send(to, &messages.StepDone{Step: step, Note: note, Err: err})
-		}
-	}
+	to := mailbox.Requester(ctx)
+	return func(note string, err error) { to.Tell(&messages.StepDone{Step: step, Note: note, Err: err}) }
 }

@@ -101,7 +101,7 @@ func TestLeaderWithHungActorIsReplaced(t *testing.T) {
 		})...)
 		await(t, "the leader has logged its cluster ID", func() bool { return leader.logs.FilterMessageSnippet("belongs to the cluster").Len() > 0 })
 		hung.Store(leader.cfg.NodeID)
-		leader.addr.Tell(&clusterLearned{})
+		leader.addr.Unchecked[any]().Tell(&clusterLearned{})
 		await(t, "a follower leads", func() bool { return followers[0].status.Load().Leads() || followers[1].status.Load().Leads() })
 		if problem := leader.status.Load().CurrentProgress().Problem; !strings.Contains(problem, "hung") {
 			t.Errorf("the hung server reports %q", problem)

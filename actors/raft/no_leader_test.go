@@ -123,7 +123,7 @@ func TestNoLeader(t *testing.T) {
 		return lines
 	}
 	check := func() {
-		s.address().Tell(&noLeaderCheck{})
+		s.address().Unchecked[any]().Tell(&noLeaderCheck{})
 		if _, err := do(s, &messages.GetRaftConfiguration{}); err != nil { // it is handled after the check
 			t.Fatal(err)
 		}

@@ -191,7 +191,7 @@ func TestRemovedServerJoinsItsLeader(t *testing.T) {
 				}
 				return true
 			})
-			m := newMachines(t, 3, 0, func(c *Config) { c.Gossip = gossip.Address(sys) })
+			m := newMachines(t, 3, 0, func(c *Config) { c.Gossip = gossip.Address[messages.Gossip](sys) })
 			leader, followers := leaderOf(t, m.servers...)
 			leader.leads()
 			followers[0].stop()

@@ -239,13 +239,7 @@ func (a *raftActor) roleChanged(now role) {
 	}
 	a.publish()
 	for _, event := range before.events(now) {
-		a.cfg.Leader.Tell(event)
-		for _, w := range a.cfg.Watchers {
-			w.Tell(event)
-		}
-		if _, ok := event.(*messages.NewLeader); ok {
-			a.cfg.Local.Tell(event)
-		}
+		a.cfg.Subscribers.Tell(event)
 	}
 	a.completeHandovers()
 	a.chooseCluster()

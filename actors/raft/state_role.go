@@ -19,9 +19,9 @@ func (r role) follows() bool { return !r.leads() && r.leaderID != "" }
 // matters: first that leadership was lost, then the new leader, then that leadership
 // was gained. If this server leads in a later term than before, it has lost and
 // regained leadership, even if no other role was seen between.
-func (r role) events(next role) []any {
+func (r role) events(next role) []messages.RaftEvent {
 	sameTerm := r.leads() && next.leads() && r.term == next.term
-	var events []any
+	var events []messages.RaftEvent
 	if r.leads() && !sameTerm {
 		events = append(events, &messages.LeadershipChanged{Leading: false, Term: r.term})
 	}

@@ -53,7 +53,7 @@ func (c commands) join(ctx context.Context, q agentrpc.JoinRequest) (agentrpc.Jo
 		switch pool = c.cfg.WAN; {
 		case !c.cfg.Server:
 			return agentrpc.JoinResponse{}, errJoinWANNotServer
-		case pool.PID() == nil:
+		case !pool.Exists():
 			return agentrpc.JoinResponse{}, messages.ErrNoWANPool
 		}
 	}

@@ -34,7 +34,7 @@ const patience = 30 * time.Second
 // sends messages to.
 type fixture struct {
 	sys      *actor.ActorSystem
-	actor    ask.Address
+	actor    ask.Address[messages.RPC]
 	parent   *actortest.Probe
 	bound    *messages.Published[[]net.Addr]
 	logLines chan string // each line of the actor's own log
@@ -67,7 +67,7 @@ func newFixture(t *testing.T, tweak func(*Config)) *fixture {
 	if tweak != nil {
 		tweak(&cfg)
 	}
-	s.actor, s.parent = actortest.Parent(t, s.sys, panicsOnDemand(New(cfg)), Name)
+	s.actor, s.parent = actortest.Parent[messages.RPC](t, s.sys, panicsOnDemand(New(cfg)), Name)
 	return s
 }
 
@@ -85,9 +85,9 @@ func (s *fixture) config() Config {
 		Listeners:  []messages.Listener{{Network: "tcp", Address: "127.0.0.1:0"}},
 		Server:     true,
 		Datacenter: "dc1",
-		Invoker:    dispatch.New(dispatch.Config{Datacenter: "dc1", GossipLAN: s.lan.Address(s.sys), GossipWAN: s.wan.Address(s.sys)}),
-		LAN:        s.lan.Address(s.sys), WAN: s.wan.Address(s.sys),
-		Leave: s.leave.Address(s.sys), Supervisor: s.supervisor.Address(s.sys), Logs: s.logs.Address(s.sys),
+		Invoker:    dispatch.New(dispatch.Config{Datacenter: "dc1", GossipLAN: s.lan.Address[messages.Gossip](s.sys), GossipWAN: s.wan.Address[messages.Gossip](s.sys)}),
+		LAN:        s.lan.Address[messages.Gossip](s.sys), WAN: s.wan.Address[messages.Gossip](s.sys),
+		Leave: s.leave.Address[messages.Leave](s.sys), Supervisor: s.supervisor.Address[messages.Supervisor](s.sys), Logs: s.logs.Address[messages.Logs](s.sys),
 		LANView: lan, WANView: wan,
 		Stats: func(context.Context) map[string]map[string]string {
 			return map[string]map[string]string{"agent": {"checks": "0"}}

@@ -77,7 +77,7 @@ func TestConnectionsFollowHTTP(t *testing.T) {
 	s.connectWithHandshake(t)
 	s.connectWithHandshake(t)
 	s.actor.Tell(&messages.Reconfigure{HTTP: messages.HTTPConfig{MaxConnsPerClient: 2}})
-	s.actor.Tell(&struct{}{})
+	s.actor.Unchecked[any]().Tell(&struct{}{})
 	s.awaitLog(t, "WARN agent.rpc: unexpected message") // the actor has handled the Reconfigure
 	s.connect(t).wantClosed()
 	s.awaitLog(t, "WARN agent.rpc: too many RPC connections")

@@ -104,7 +104,7 @@ func TestMonitorCancelsItsRequest(t *testing.T) {
 	logs := actortest.NewProbe(t, sys, "logs")
 	ctx, disconnect := context.WithCancel(t.Context())
 	disconnect()
-	m := &monitor{conn: &conn{srv: &server{cfg: Config{Logs: logs.Address(sys)}}}, ctx: ctx}
+	m := &monitor{conn: &conn{srv: &server{cfg: Config{Logs: logs.Address[messages.Logs](sys)}}}, ctx: ctx}
 	if _, err := m.subscribe(); err == nil {
 		t.Fatal("subscribed without a response")
 	}

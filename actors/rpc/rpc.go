@@ -83,11 +83,12 @@ type Config struct {
 	Server     bool   // this agent is a server
 	Datacenter string // required
 
-	Invoker           *dispatch.Invoker // required
-	LAN, WAN          ask.Address       // WAN has no PID where there is no WAN pool
-	Leave, Supervisor ask.Address       // required
-	Logs              ask.Address       // required
-	Audit             ask.Address       // records restarts of actors; optional
+	Invoker    *dispatch.Invoker            // required
+	LAN, WAN   ask.Address[messages.Gossip] // WAN has no PID where there is no WAN pool
+	Leave      ask.Address[messages.Leave]
+	Supervisor ask.Address[messages.Supervisor] // required
+	Logs       ask.Address[messages.Logs]       // required
+	Audit      ask.Address[messages.Audit]      // records restarts of actors; optional
 
 	LANView *messages.Published[messages.PoolView] // required
 	WANView *messages.Published[messages.PoolView] // nil where there is no WAN pool

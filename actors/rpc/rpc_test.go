@@ -141,7 +141,7 @@ func TestRestart(t *testing.T) {
 	s := newFixture(t, func(c *Config) { c.Listeners, c.Explicit = []messages.Listener{{Network: "tcp", Address: addr}}, true })
 	actortest.AwaitReady(t, s.parent)
 	before := s.connectWithHandshake(t)
-	s.actor.Tell(&panicNow{})
+	s.actor.Unchecked[any]().Tell(&panicNow{})
 	actortest.AwaitReady(t, s.parent)
 	before.wantClosed()
 	s.connectWithHandshake(t)
@@ -154,12 +154,12 @@ func TestRestartWaitsForItsPort(t *testing.T) {
 	cfg := s.config()
 	cfg.Listeners, cfg.Explicit = []messages.Listener{{Network: "tcp", Address: addr}}, true
 	produce := New(cfg)
-	first, parent := actortest.Parent(t, s.sys, produce, "first")
+	first, parent := actortest.Parent[messages.RPC](t, s.sys, produce, "first")
 	actortest.AwaitReady(t, parent)
 	agenttest.Check(t, s.sys.Root.StopFuture(first.PID()).Wait())
 	held, err := net.Listen("tcp", addr)
 	agenttest.Check(t, err)
-	_, parent = actortest.Parent(t, s.sys, produce, "second")
+	_, parent = actortest.Parent[messages.RPC](t, s.sys, produce, "second")
 	for line := range s.logLines {
 		if strings.Contains(line, "still in use") {
 			break

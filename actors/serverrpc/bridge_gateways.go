@@ -9,7 +9,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
 )
@@ -44,7 +43,7 @@ func (s *server) serveGossip(nc net.Conn, state *tls.ConnectionState, keep func(
 	switch err := s.cfg.Security.AuthorizeAnyServer(state); {
 	case err != nil:
 		s.refuseInsecure(nc, "closed a connection for WAN gossip: the client is not a server", zap.Error(err))
-	case s.cfg.Gossip == (ask.Address{}):
+	case !s.cfg.Gossip.Exists():
 		s.warn(nc, "closed a connection for WAN gossip: this server is not in the WAN pool; see ports.serf_wan")
 	case keep():
 		s.cfg.Gossip.Tell(&messages.GossipConnAccepted{Conn: nc, Protocol: state.NegotiatedProtocol})

@@ -39,7 +39,7 @@ const patience = 30 * time.Second
 // place of the raft actor.
 type testServer struct {
 	sys      *actor.ActorSystem
-	actor    ask.Address
+	actor    ask.Address[messages.ServerRPC]
 	parent   *actortest.Probe
 	raft     *actortest.Probe
 	logLines chan string // each line of the actor's own log
@@ -88,7 +88,7 @@ func newTestServer(t *testing.T) *testServer {
 
 // spawn starts the actor.
 func (s *testServer) spawn(t *testing.T, cfg Config) {
-	s.actor, s.parent = actortest.Parent(t, s.sys, panicsOnDemand(New(cfg)), Name)
+	s.actor, s.parent = actortest.Parent[messages.ServerRPC](t, s.sys, panicsOnDemand(New(cfg)), Name)
 }
 
 // startServer starts a server and waits until it is ready.
@@ -108,7 +108,7 @@ func (s *testServer) config(datacenter string) Config {
 	return Config{
 		Logger:     zap.New(zapcore.NewNopCore(), zap.WrapCore(func(zapcore.Core) zapcore.Core { return &logCore{s.logLines} })),
 		Addr:       "127.0.0.1:0",
-		Raft:       s.raft.Address(s.sys),
+		Raft:       s.raft.Address[messages.Raft](s.sys),
 		Status:     &s.status,
 		Datacenter: datacenter,
 		Bound:      &s.bound,
@@ -119,8 +119,8 @@ func (s *testServer) config(datacenter string) Config {
 func (s *testServer) invokeConfig(datacenter string) dispatch.Config {
 	return dispatch.Config{
 		Features:   operations.WithoutActors(),
-		Datacenter: datacenter, View: s.store.View, Status: &s.status, Raft: s.raft.Address(s.sys),
-		Routes: &s.routes, Call: s.pool.Call, Snapshot: s.pool.Snapshot, Failed: s.raft.Address(s.sys),
+		Datacenter: datacenter, View: s.store.View, Status: &s.status, Raft: s.raft.Address[messages.Raft](s.sys),
+		Routes: &s.routes, Call: s.pool.Call, Snapshot: s.pool.Snapshot, Failed: s.raft.Address[messages.Router](s.sys),
 	}
 }
 

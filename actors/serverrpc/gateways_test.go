@@ -17,7 +17,7 @@ func TestThroughGateways(t *testing.T) {
 	ca, sys := catest.New(t, "ours"), actortest.System(t)
 	pool := actortest.NewProbe(t, sys, "gossip")
 	s := startTLSServer(t, ca, func(section *messages.TLSSection, cfg *Config) {
-		section.VerifyIncoming, cfg.Gossip = false, pool.Address(sys)
+		section.VerifyIncoming, cfg.Gossip = false, pool.Address[messages.Gossip](sys)
 	})
 	open := func(own catest.Files, protocol string) *tls.Conn {
 		conf := ca.Config(own)

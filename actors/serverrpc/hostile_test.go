@@ -90,7 +90,7 @@ func TestRaft(t *testing.T) {
 // TestRaftIsMissing closes a raft connection if the raft actor is not running.
 func TestRaftIsMissing(t *testing.T) {
 	sys := actortest.System(t)
-	s := startServer(t, func(cfg *Config) { cfg.Raft = ask.At(sys, sys.NewLocalPID("nobody")) })
+	s := startServer(t, func(cfg *Config) { cfg.Raft = ask.At[messages.Raft](sys, sys.NewLocalPID("nobody")) })
 	wantClosed(t, s.dial(t, byte(frame.Raft)))
 }
 
@@ -258,7 +258,7 @@ func FuzzMethods(f *testing.F) {
 			msg.Refuse(messages.ErrUnavailable)
 		}
 		return true
-	}).Address(sys)
+	}).Address[messages.Raft](sys)
 	cfg := Config{
 		Logger: zap.NewNop(), Status: status, Datacenter: "dc1", Raft: raft,
 		Invoker: dispatch.New(dispatch.Config{Features: operations.WithoutActors(), Datacenter: "dc1", View: store.View, Status: status, Raft: raft, QueryConfig: messages.QueryConfig{Hold: time.Millisecond}}),

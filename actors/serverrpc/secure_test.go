@@ -47,7 +47,7 @@ func managedKeychain(t *testing.T, ca *catest.CA, revoked *revocation) *certs.Ke
 		IssuedCert:    wire.IssuedCert{CertPEM: read(own.Cert), PrivateKeyPEM: secret.Text(read(own.Key))},
 		ManualCARoots: []string{read(ca.File)}, VerifyServerHostname: true,
 	}
-	_, parent := actortest.Parent(t, actortest.System(t), certs.New(certs.Config{
+	_, parent := actortest.Parent[messages.ServerRPC](t, actortest.System(t), certs.New(certs.Config{
 		Logger: zap.NewNop(), Keychain: k, Server: true, Managed: func() *wire.SignedResponse { return signed }, Revoked: revoked.check,
 	}), certs.Name)
 	actortest.AwaitReady(t, parent)

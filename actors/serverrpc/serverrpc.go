@@ -72,7 +72,7 @@ type Config struct {
 	AlsoLoopback bool         // also listen on 127.0.0.1, with the same port
 	AlsoBind     []netip.Addr // more addresses with that port
 
-	Raft       ask.Address                              // required
+	Raft       ask.Address[messages.Raft]               // required
 	Status     *messages.Published[messages.RaftStatus] // required
 	Invoker    *dispatch.Invoker                        // required
 	Follower   *watch.Manager                           // required: for subscriptions
@@ -90,7 +90,7 @@ type Config struct {
 	Revoked func(*x509.Certificate) bool
 
 	// Gossip is the WAN pool, for what other datacenters send it through mesh gateways. Optional.
-	Gossip ask.Address
+	Gossip ask.Address[messages.Gossip]
 
 	// Conditions reports rejected callers. Optional.
 	Conditions condition.Reporter

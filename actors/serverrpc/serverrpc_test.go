@@ -323,7 +323,7 @@ func TestRestart(t *testing.T) {
 	kept := actortest.Next[*messages.RaftConnAccepted](t, s.raft).Conn
 	defer kept.Close()
 
-	s.actor.Tell(&panicNow{})
+	s.actor.Unchecked[any]().Tell(&panicNow{})
 	actortest.AwaitReady(t, s.parent)
 	var err error
 	for range 5 { // the pool may first use its old connection, which fails

@@ -45,7 +45,7 @@ func startTLSServer(t *testing.T, ca *catest.CA, tweak func(*messages.TLSSection
 func keychain(t *testing.T, section messages.TLSSection) *certs.Keychain {
 	t.Helper()
 	k := certs.NewKeychain("dc1", "consul.")
-	_, parent := actortest.Parent(t, actortest.System(t), certs.New(certs.Config{
+	_, parent := actortest.Parent[messages.ServerRPC](t, actortest.System(t), certs.New(certs.Config{
 		Logger: zap.NewNop(), Keychain: k, Server: true, TLS: messages.TLSConfig{RPC: section},
 	}), certs.Name)
 	actortest.AwaitReady(t, parent)

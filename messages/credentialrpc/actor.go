@@ -5,9 +5,9 @@ import "github.com/actor-consul/consul/messages"
 // Sync passes an agent's request to the leader's issuer.
 //
 // From:  dispatch
-// To:    issuer
 // Reply: SyncResponse
 type Sync struct {
+	messages.ToIssuer
 	messages.Asked[SyncResponse]
 	Request    SyncRequest
 	OwnsNode   bool // its ACL token has node:write on the node
@@ -17,9 +17,9 @@ type Sync struct {
 // CreateToken creates a join token.
 //
 // From:  dispatch
-// To:    issuer
 // Reply: JoinToken, with its secret
 type CreateToken struct {
+	messages.ToIssuer
 	messages.Asked[JoinToken]
 	Request  CreateTokenRequest
 	Accessor string // of the caller's ACL token
@@ -28,9 +28,9 @@ type CreateToken struct {
 // RevokeToken deletes a join token.
 //
 // From:  dispatch
-// To:    issuer
 // Reply: Unit
 type RevokeToken struct {
+	messages.ToIssuer
 	messages.Asked[messages.Unit]
 	ID string
 }
@@ -38,9 +38,9 @@ type RevokeToken struct {
 // Rotate starts, queues or resumes a rotation.
 //
 // From:  dispatch
-// To:    issuer
 // Reply: Unit, once the request is in the log
 type Rotate struct {
+	messages.ToIssuer
 	messages.Asked[messages.Unit]
 	Keys Keys
 	Skip []string
@@ -49,9 +49,9 @@ type Rotate struct {
 // Remove revokes a node's credentials. A server must have left the peer set.
 //
 // From:  dispatch
-// To:    issuer
 // Reply: RemoveResponse, once the rotation is queued
 type Remove struct {
+	messages.ToIssuer
 	messages.Asked[RemoveResponse]
 	Node          string
 	KeepJoinToken bool
@@ -60,13 +60,26 @@ type Remove struct {
 // GetStatus reads the progress of all nodes.
 //
 // From:  dispatch
-// To:    issuer
 // Reply: Status
-type GetStatus struct{ messages.Asked[Status] }
+type GetStatus struct {
+	messages.ToIssuer
+	messages.Asked[Status]
+}
 
-// Apply announces that this agent's published credentials have changed.
+// ApplyCertificate announces that this agent's published credentials have changed.
 //
 // From:  credentials
-// To:    certs, tokens
-// Reply: Unit, once they are in use
-type Apply struct{ messages.Asked[messages.Unit] }
+// Reply: Unit, once their certificate is in use
+type ApplyCertificate struct {
+	messages.ToCerts
+	messages.Asked[messages.Unit]
+}
+
+// ApplyTokens announces that this agent's published credentials have changed.
+//
+// From:  credentials
+// Reply: Unit, once their tokens are in use
+type ApplyTokens struct {
+	messages.ToTokens
+	messages.Asked[messages.Unit]
+}

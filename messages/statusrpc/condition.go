@@ -2,7 +2,11 @@
 // `consul status`.
 package statusrpc
 
-import "time"
+import (
+	"time"
+
+	"github.com/actor-consul/consul/messages"
+)
 
 // Cause identifies a kind of problem. Monitoring systems match it, so a released value never changes. Package condition defines each
 // cause's severity, summary and remedy.
@@ -28,9 +32,9 @@ type Condition struct {
 // SetConditions replaces an actor's conditions on one topic. An empty list clears them, and so does a restart of the actor.
 //
 //	From:  every actor
-//	To:    supervisor
 //	Reply: none
 type SetConditions struct {
+	messages.ToSupervisor
 	Actor, Topic string
 	Conditions   []Condition
 }
@@ -38,9 +42,9 @@ type SetConditions struct {
 // ObserveCondition reports a fault that an actor learns of from events. It lasts until the events stop.
 //
 //	From:  every actor
-//	To:    supervisor
 //	Reply: none
 type ObserveCondition struct {
+	messages.ToSupervisor
 	Actor     string
 	Condition Condition
 	For       time.Duration // from now; 0 clears the condition

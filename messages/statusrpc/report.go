@@ -46,9 +46,9 @@ type Receipt struct {
 // StoreReport delivers an authorized report on the leader.
 //
 //	From:  dispatch
-//	To:    status
 //	Reply: Receipt
 type StoreReport struct {
+	messages.ToStatus
 	messages.Asked[Receipt]
 	Report *Report
 }
@@ -56,9 +56,11 @@ type StoreReport struct {
 // BackupSaved reports that this server has delivered a complete snapshot to a client that will not confirm it, or that a client has stored one.
 //
 //	From:  dispatch
-//	To:    status
 //	Reply: none
-type BackupSaved struct{ Stored bool }
+type BackupSaved struct {
+	messages.ToStatus
+	Stored bool
+}
 
 // RecordBackupMethod tells another server about a backup.
 const RecordBackupMethod = "Snapshot.RecordBackup"
@@ -72,9 +74,9 @@ type BackupRequest struct {
 // BackupShared is another server's BackupSaved. It can arrive late, as after a pause.
 //
 //	From:  dispatch
-//	To:    status
 //	Reply: none
 type BackupShared struct {
+	messages.ToStatus
 	At     time.Time
 	Stored bool
 }
@@ -82,9 +84,9 @@ type BackupShared struct {
 // TakeSnapshot requests everything that this agent knows.
 //
 //	From:  dispatch
-//	To:    status
 //	Reply: *Snapshot
 type TakeSnapshot struct {
+	messages.ToStatus
 	messages.Asked[*Snapshot]
 	ServersSilent bool // this client agent has just called every server in vain
 	Excluded      bool // a leader has just responded, and its peer set lacks this server

@@ -10,9 +10,9 @@ import (
 // StoreReport adds an agent's report to the leader's figures.
 //
 //	From:  dispatch
-//	To:    telemetry
 //	Reply: Receipt without Rejected, or messages.ErrNotLeader
 type StoreReport struct {
+	messages.ToTelemetry
 	messages.Asked[Receipt]
 	Report   *Report
 	Verified []Verified // replaces Report.Services
@@ -28,9 +28,9 @@ type Verified struct {
 // TakeSnapshot requests the leader's figures.
 //
 //	From:  dispatch
-//	To:    telemetry
 //	Reply: Snapshot, or messages.ErrNotLeader
 type TakeSnapshot struct {
+	messages.ToTelemetry
 	messages.Asked[Snapshot]
 	Query Query // the snapshot has at least the pairs that it selects
 }

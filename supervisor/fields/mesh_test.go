@@ -73,7 +73,7 @@ type meshWorld struct {
 
 	local        messages.Published[messages.LocalView]
 	localChanged chan struct{}
-	mesh         ask.Address
+	mesh         ask.Address[messages.Mesh]
 	proxies      map[string]*watchedProxy // by ID
 	digester     digester
 	versions     *versionAudit
@@ -146,7 +146,7 @@ func (w *meshWorld) checkProblems() {
 	}
 }
 
-func (w *meshWorld) startMesh() ask.Address {
+func (w *meshWorld) startMesh() ask.Address[messages.Mesh] {
 	status := &messages.Published[messages.RaftStatus]{}
 	status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true, LeaderID: "a", LocalReadIndex: func() (messages.ReadIndex, bool) { return messages.ReadIndex{}, true }})
 	cfg := dispatch.Config{Datacenter: "dc2", View: w.store.View, Status: status, Follow: func(q *querycache.Query) { go q.Follow(w.t.Context()) }}
@@ -170,9 +170,9 @@ func (w *meshWorld) startMesh() ask.Address {
 		}
 		return true
 	})
-	address, _ := actortest.Parent(w.t, sys, mesh.New(mesh.Config{
+	address, _ := actortest.Parent[messages.Mesh](w.t, sys, mesh.New(mesh.Config{
 		Logger: zap.NewNop(), Node: here, Datacenter: "dc1", Domains: "consul.", DefaultDeny: true, CentralConfig: true,
-		Local: &w.local, Tokens: new(messages.Published[messages.AgentTokens]), Watches: watch.New(invoker), Invoker: invoker, Certs: certs.Address(sys),
+		Local: &w.local, Tokens: new(messages.Published[messages.AgentTokens]), Watches: watch.New(invoker), Invoker: invoker, Certs: certs.Address[messages.Certs](sys),
 	}), mesh.Name)
 	return address
 }

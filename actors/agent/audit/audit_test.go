@@ -63,7 +63,7 @@ func TestFullDisk(t *testing.T) {
 	full := errors.New("no space left")
 	out := &disk{err: full}
 	sys := actortest.System(t)
-	at, _ := actortest.Parent(t, sys, New(Config{Logger: zap.NewNop(), Out: out}), Name)
+	at, _ := actortest.Parent[messages.Audit](t, sys, New(Config{Logger: zap.NewNop(), Out: out}), Name)
 	if _, err := ask.Do(t.Context(), at, &messages.RecordRequest{URL: "/lost"}); !errors.Is(err, full) {
 		t.Errorf("a full disk: %v", err)
 	}
@@ -76,7 +76,7 @@ func TestFullDisk(t *testing.T) {
 // TestDiskFillsWithinALine checks that only whole lines count as written.
 func TestDiskFillsWithinALine(t *testing.T) {
 	out := &disk{err: errors.New("no space left"), free: 400}
-	at, _ := actortest.Parent(t, actortest.System(t), New(Config{Logger: zap.NewNop(), Out: out}), Name)
+	at, _ := actortest.Parent[messages.Audit](t, actortest.System(t), New(Config{Logger: zap.NewNop(), Out: out}), Name)
 	if n, err := ask.Do(t.Context(), at, &messages.RecordRequests{Requests: make([]messages.RecordRequest, 3)}); n != 1 || err == nil {
 		t.Errorf("wrote %d lines, %v", n, err)
 	}

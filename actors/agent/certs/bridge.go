@@ -10,7 +10,7 @@ import (
 
 // bridge reads files on a goroutine and sends the result to the actor.
 type bridge struct {
-	self ask.Address
+	self ask.Own
 }
 
 // loading holds the parameters of a load.

@@ -169,7 +169,7 @@ func (a *certsActor) Receive(ctx actor.Context) {
 			return
 		}
 		a.load(ctx, a.loads.config, nil)
-	case *credentialrpc.Apply:
+	case *credentialrpc.ApplyCertificate:
 		msg.Settle(messages.Unit{}, a.useManaged())
 	case *autoIssued:
 		a.autoIssued(ctx, msg)

@@ -32,7 +32,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // stage is an actor with its log.
 type stage struct {
 	keys   *Keychain
-	at     ask.Address
+	at     ask.Address[messages.Certs]
 	parent *actortest.Probe
 	log    *observer.ObservedLogs
 }
@@ -44,7 +44,7 @@ func open(t *testing.T, section messages.TLSSection) *stage {
 	core, log := observer.New(zapcore.InfoLevel)
 	s := &stage{keys: NewKeychain("dc1", "consul."), log: log}
 	produce := New(Config{Logger: zap.New(core), TLS: messages.TLSConfig{RPC: section}, Keychain: s.keys, Server: true})
-	s.at, s.parent = actortest.Parent(t, actortest.System(t), func() actor.Actor {
+	s.at, s.parent = actortest.Parent[messages.Certs](t, actortest.System(t), func() actor.Actor {
 		inner := produce()
 		return actor.ReceiveFunc(func(ctx actor.Context) {
 			if _, ok := ctx.Message().(*fail); ok {
@@ -114,7 +114,7 @@ func TestReload(t *testing.T) {
 		t.Error("the old certificate is not in force any more")
 	}
 
-	s.at.Tell(&fail{})
+	s.at.Unchecked[any]().Tell(&fail{})
 	actortest.AwaitReady(t, s.parent)
 	if s.serial(t) != second || s.log.FilterMessageSnippet("cannot reload the certificates").Len() != 1 {
 		t.Errorf("after a failure: %v", s.log.All())
@@ -229,7 +229,7 @@ func TestServersSignLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(now)) // the authority is valid from then on
 		core, log := observer.New(zapcore.InfoLevel)
-		_, parent := actortest.Parent(t, actortest.System(t), New(Config{
+		_, parent := actortest.Parent[messages.Certs](t, actortest.System(t), New(Config{
 			Logger: zap.New(core), Keychain: NewKeychain("dc1", "consul."), NodeName: "web-1",
 			TLS: messages.TLSConfig{RPC: messages.TLSSection{CAFile: ca.File, VerifyOutgoing: true}, AutoEncrypt: messages.AutoEncrypt{Request: true}},
 			Sign: func(context.Context, *wire.AutoEncryptRequest) (*wire.SignedResponse, error) {
@@ -282,7 +282,7 @@ func TestFirstCertificate(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				time.Sleep(time.Until(now.Add(time.Second)))
 				var issued, kept atomic.Int64
-				_, parent := actortest.Parent(t, actortest.System(t), New(Config{
+				_, parent := actortest.Parent[messages.Certs](t, actortest.System(t), New(Config{
 					Logger: zap.NewNop(), Keychain: NewKeychain("dc1", "consul."), NodeName: "web-1",
 					TLS: messages.TLSConfig{RPC: messages.TLSSection{CAFile: ca.File, VerifyOutgoing: true}, AutoEncrypt: messages.AutoEncrypt{Request: true}},
 					Sign: func(context.Context, *wire.AutoEncryptRequest) (*wire.SignedResponse, error) {

@@ -46,7 +46,7 @@ func (a *certsActor) prepareNext(ctx actor.Context) {
 		}
 		self := mailbox.Self(ctx)
 		go func() {
-			if err := a.requestLeaf(self, request); err != nil {
+			if err := a.requestLeaf(self.Unchecked[messages.Certs](), request); err != nil {
 				a.log.Debug("cannot prefetch a service's leaf certificate", zap.String("service", next.Service), zap.Error(err),
 					logfield.ServiceName(next.Service))
 			}
@@ -57,7 +57,7 @@ func (a *certsActor) prepareNext(ctx actor.Context) {
 }
 
 // requestLeaf reads the active root, and asks the actor for a certificate as a proxy does. It runs on a goroutine.
-func (a *certsActor) requestLeaf(self ask.Address, request *messages.GetLeaf) error {
+func (a *certsActor) requestLeaf(self ask.Address[messages.Certs], request *messages.GetLeaf) error {
 	ctx, cancel := context.WithTimeout(a.ctx, issueTimeout)
 	defer cancel()
 	first := make(chan rootRead, 1)

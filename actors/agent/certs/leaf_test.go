@@ -23,7 +23,7 @@ func TestLeaves(t *testing.T) {
 	tier.Long(t)
 	synctest.Test(t, func(t *testing.T) {
 		made, broken := 0, false
-		at, _ := actortest.Parent(t, actortest.System(t), New(Config{
+		at, _ := actortest.Parent[messages.Certs](t, actortest.System(t), New(Config{
 			Logger: zap.NewNop(), Keychain: NewKeychain("dc1", "consul."),
 			IssueLeaf: func(_ context.Context, r *messages.GetLeaf) (*wire.IssuedCert, error) {
 				if broken {

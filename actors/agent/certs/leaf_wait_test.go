@@ -27,7 +27,7 @@ import (
 type mesh struct {
 	t     *testing.T
 	sys   *actor.ActorSystem
-	actor ask.Address
+	actor ask.Address[messages.Certs]
 	local messages.Published[messages.LocalView]
 
 	broken atomic.Bool
@@ -40,7 +40,7 @@ type mesh struct {
 
 func newMesh(t *testing.T) *mesh {
 	m := &mesh{t: t, sys: actortest.System(t)}
-	m.actor, _ = actortest.Parent(t, m.sys, New(Config{
+	m.actor, _ = actortest.Parent[messages.Certs](t, m.sys, New(Config{
 		Logger: zap.NewNop(), Keychain: NewKeychain("dc1", "consul."), Local: &m.local,
 		IssueLeaf: func(_ context.Context, r *messages.GetLeaf) (*wire.IssuedCert, error) {
 			m.mu.Lock()

@@ -48,7 +48,7 @@ func startWith(t *testing.T, cfg Config) *stage {
 	t.Helper()
 	s := &stage{keys: NewKeychain("dc1", "consul.")}
 	cfg.Logger, cfg.Keychain = zap.NewNop(), s.keys
-	s.at, s.parent = actortest.Parent(t, actortest.System(t), New(cfg), Name)
+	s.at, s.parent = actortest.Parent[messages.Certs](t, actortest.System(t), New(cfg), Name)
 	actortest.AwaitReady(t, s.parent)
 	return s
 }
@@ -87,9 +87,9 @@ func TestManagedCertificate(t *testing.T) {
 		t.Error("only enrollment must work without a client certificate")
 	}
 	current.Publish(signedBy(next, day))
-	orPanic(ask.Do(t.Context(), s.at, &credentialrpc.Apply{}))
+	orPanic(ask.Do(t.Context(), s.at, &credentialrpc.ApplyCertificate{}))
 	current.Publish(&wire.SignedResponse{})
-	if _, err := ask.Do(t.Context(), s.at, &credentialrpc.Apply{}); err == nil {
+	if _, err := ask.Do(t.Context(), s.at, &credentialrpc.ApplyCertificate{}); err == nil {
 		t.Error("an empty certificate was applied")
 	}
 	if err := errors.Join(s.load(t, messages.TLSSection{}), accept(s.keys.Incoming(), keyPair(next.Client()))); err != nil {
@@ -161,7 +161,7 @@ func TestRenewalIgnoresHTTPSFiles(t *testing.T) {
 				orPanic(0, os.Remove(https.Cert))
 			}
 			time.Sleep(2 * time.Hour)
-			if _, err := ask.Do(t.Context(), s.at, &credentialrpc.Apply{}); err != nil || !s.keys.Identified(time.Now()) {
+			if _, err := ask.Do(t.Context(), s.at, &credentialrpc.ApplyCertificate{}); err != nil || !s.keys.Identified(time.Now()) {
 				t.Errorf("%+v: the certificate was not renewed: %v", tt, err)
 			}
 		})

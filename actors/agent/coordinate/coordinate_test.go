@@ -60,7 +60,7 @@ func TestBatch(t *testing.T) {
 
 // fixture is a coordinate actor whose Send and Propose record their calls.
 type fixture struct {
-	addr ask.Address
+	addr ask.Address[messages.Coordinate]
 	lan  messages.Published[messages.PoolView]
 
 	mu      sync.Mutex
@@ -93,7 +93,7 @@ func newFixture(t *testing.T, tweak func(*Config)) *fixture {
 	if tweak != nil {
 		tweak(&cfg)
 	}
-	s.addr = actortest.Spawn(t, actortest.System(t), New(cfg), Name)
+	s.addr = actortest.Spawn[messages.Coordinate](t, actortest.System(t), New(cfg), Name)
 	synctest.Wait()
 	return s
 }

@@ -54,8 +54,11 @@ type Config struct {
 	Servers  func() []string      // the RPC addresses of the other servers in gossip or the peer set
 	Interval func() time.Duration // between polls
 
-	Certs, Tokens, Gossip, Leave ask.Address
-	Conditions                   condition.Reporter // optional
+	Certs      ask.Address[messages.Certs]
+	Tokens     ask.Address[messages.Tokens]
+	Gossip     ask.Address[messages.Gossip]
+	Leave      ask.Address[messages.Leave]
+	Conditions condition.Reporter // optional
 }
 
 // New returns the producer of a credentials actor.
@@ -70,7 +73,7 @@ type credentialsActor struct {
 	log  *zap.Logger
 	work *work.Group
 
-	self   ask.Address
+	self   ask.Own
 	ctx    context.Context // ends with this instance
 	cancel context.CancelFunc
 	timer  *time.Timer
@@ -269,8 +272,8 @@ func (a *credentialsActor) saveRemaining() {
 func apply(ctx context.Context, cfg Config) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	_, certs := ask.Do(ctx, cfg.Certs, &credentialrpc.Apply{})
-	_, tokens := ask.Do(ctx, cfg.Tokens, &credentialrpc.Apply{})
+	_, certs := ask.Do(ctx, cfg.Certs, &credentialrpc.ApplyCertificate{})
+	_, tokens := ask.Do(ctx, cfg.Tokens, &credentialrpc.ApplyTokens{})
 	_, gossip := ask.Do(ctx, cfg.Gossip, &messages.SyncGossipKeys{})
 	return errors.Join(certs, tokens, gossip)
 }

@@ -44,14 +44,14 @@ const remoteExec = "_rexec"
 type Config struct {
 	Logger   *zap.Logger                             // required
 	NodeName string                                  // required: the name of this agent's node
-	LAN      ask.Address                             // required: the gossip pool that distributes events
+	LAN      ask.Address[messages.Gossip]            // required: the gossip pool that distributes events
 	Local    *messages.Published[messages.LocalView] // required: the services of this agent
 	Events   *messages.Published[messages.EventView] // required: the actor publishes the events here
 
 	// Jobs receives the events of `consul exec`. Optional: without it they are ignored.
-	Jobs ask.Address
+	Jobs ask.Address[messages.Job]
 	// Orders is told when the catalog has an order for this agent. Optional.
-	Orders ask.Address
+	Orders ask.Address[messages.Local]
 
 	// Datacenter is the datacenter of this agent. Required if FireRemote is set.
 	Datacenter string
@@ -155,7 +155,7 @@ func (a *eventActor) receive(msg *messages.UserEventReceived) {
 	case !mine:
 	case e.Name == messages.OrderEvent:
 		a.cfg.Orders.Tell(&messages.ReadOrders{})
-	case e.Name == remoteExec && a.cfg.Jobs.PID() != nil:
+	case e.Name == remoteExec && a.cfg.Jobs.Exists():
 		a.cfg.Jobs.Tell(&messages.RunJob{EventID: e.ID, Payload: e.Payload})
 	case e.Name == remoteExec:
 		a.log.Info("ignoring remote exec event, disabled.", zap.String("event_id", e.ID))

@@ -23,7 +23,7 @@ type fixture struct {
 	fault  error // the answer of the pool to FireUserEvent
 	silent bool  // the pool never answers
 	fired  []*messages.FireUserEvent
-	at     ask.Address
+	at     ask.Address[messages.Event]
 
 	fireRemote func(*wire.EventFireRequest) error
 	remoteExec bool
@@ -39,13 +39,13 @@ func (s *fixture) start(t *testing.T) {
 			msg.Settle(messages.Unit{}, s.fault)
 		}
 		return ok
-	}).Address(sys)
-	var jobs ask.Address
+	}).Address[messages.Gossip](sys)
+	var jobs ask.Address[messages.Job]
 	if s.remoteExec {
 		s.jobs = actortest.NewProbe(t, sys, "job")
-		jobs = s.jobs.Address(sys)
+		jobs = s.jobs.Address[messages.Job](sys)
 	}
-	s.at = actortest.Spawn(t, sys, New(Config{Logger: zap.NewNop(), NodeName: "n1", LAN: lan, Local: &s.local, Events: &s.events, Jobs: jobs,
+	s.at = actortest.Spawn[messages.Event](t, sys, New(Config{Logger: zap.NewNop(), NodeName: "n1", LAN: lan, Local: &s.local, Events: &s.events, Jobs: jobs,
 		Datacenter: "dc1", FireRemote: func(_ context.Context, args *wire.EventFireRequest) error { return s.fireRemote(args) }}), Name)
 	synctest.Wait()
 }

@@ -32,8 +32,8 @@ const interval = time.Second
 
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
-	Logger     *zap.Logger // required
-	Supervisor ask.Address // required
+	Logger     *zap.Logger                      // required
+	Supervisor ask.Address[messages.Supervisor] // required
 
 	// List returns the configuration files that there are. It is called on goroutines. Required.
 	List func() ([]string, error)

@@ -30,6 +30,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
 	"github.com/actor-consul/consul/actors/lib/actorkit/work"
@@ -91,7 +92,7 @@ type shared struct {
 // drain is a step of the leave plan that waits for the running handlers.
 type drain struct {
 	step      messages.StepID
-	requester *actor.PID
+	requester ask.Address[messages.Leave]
 	timer     *time.Timer
 }
 
@@ -184,7 +185,7 @@ func (a *handlerActor) beginDrain(ctx actor.Context, msg *messages.Drain) {
 	a.runs, a.draining = nil, true
 	if a.drain == nil { // a restarted leave actor repeats the step
 		self := mailbox.Self(ctx)
-		a.drain = &drain{msg.Step, ctx.Sender(), time.AfterFunc(msg.Budget-drainMargin, func() { self.Tell(&drainTimeout{}) })}
+		a.drain = &drain{msg.Step, mailbox.Requester(ctx), time.AfterFunc(msg.Budget-drainMargin, func() { self.Tell(&drainTimeout{}) })}
 	}
 	if len(a.retired) == 0 {
 		a.endDrain(ctx)
@@ -197,7 +198,7 @@ func (a *handlerActor) endDrain(ctx actor.Context) {
 		return
 	}
 	a.drain.timer.Stop()
-	ctx.Send(a.drain.requester, &messages.StepDone{Step: a.drain.step, Note: fmt.Sprintf("%d still running", len(a.retired))})
+	a.drain.requester.Tell(&messages.StepDone{Step: a.drain.step, Note: fmt.Sprintf("%d still running", len(a.retired))})
 	a.drain = nil
 }
 

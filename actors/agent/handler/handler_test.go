@@ -118,10 +118,10 @@ func valueIn(t *testing.T, input io.Reader) string {
 	return string(pair.Value)
 }
 
-func start(t *testing.T, a *agent, watches ...*messages.Watch) (ask.Address, *observer.ObservedLogs) {
+func start(t *testing.T, a *agent, watches ...*messages.Watch) (ask.Address[messages.Handler], *observer.ObservedLogs) {
 	t.Helper()
 	core, logs := observer.New(zapcore.DebugLevel)
-	at, parent := actortest.Parent(t, actortest.System(t), func() actor.Actor {
+	at, parent := actortest.Parent[messages.Handler](t, actortest.System(t), func() actor.Actor {
 		return New(Config{
 			Logger: zap.New(core), Library: hclog.NewNullLogger(), Watches: watches, Tokens: new(messages.Published[messages.AgentTokens]),
 			Client: func(string, string) (*api.Client, error) {

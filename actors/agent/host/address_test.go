@@ -13,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/actors/lib/util/platform"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -35,8 +36,8 @@ func TestVanishedAddress(t *testing.T) {
 				}
 				return true
 			})
-			actortest.Parent(t, sys, New(Config{
-				Logger: zap.NewNop(), DataDir: "/data", Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)},
+			actortest.Parent[any](t, sys, New(Config{
+				Logger: zap.NewNop(), DataDir: "/data", Conditions: condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)},
 				Advertised: netip.MustParseAddr("192.0.2.1"),
 				readDisk:   func(string) (*disk, error) { return &disk{}, nil },
 				bind: func(netip.Addr) error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -39,8 +40,8 @@ func TestHungFileSystem(t *testing.T) {
 		sys, responds := actortest.System(t), make(chan struct{})
 		supervisor := actortest.NewProbe(t, sys, "conditions")
 		var calls, available atomic.Int64
-		_, parent := actortest.Parent(t, sys, New(Config{
-			Logger: zap.NewNop(), DataDir: "/data", Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)},
+		_, parent := actortest.Parent[any](t, sys, New(Config{
+			Logger: zap.NewNop(), DataDir: "/data", Conditions: condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)},
 			readDisk: func(string) (*disk, error) {
 				calls.Add(1)
 				<-responds

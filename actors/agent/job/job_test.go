@@ -96,7 +96,7 @@ func TestJob(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &store{spec: specOf(t, tt.spec), stale: tt.stale}
-			at := actortest.Spawn(t, actortest.System(t), New(s.config()), Name)
+			at := actortest.Spawn[messages.Job](t, actortest.System(t), New(s.config()), Name)
 			at.Tell(&messages.RunJob{Payload: []byte("{}")}) // which is dropped
 			at.Tell(&messages.RunJob{Payload: []byte(`{"Prefix":"_rexec","Session":"` + aSession + `"}`)})
 			<-s.done

@@ -177,7 +177,7 @@ func TestLeafIsPrepared(t *testing.T) {
 					got = append(got, *msg)
 				}
 				return ok
-			}).Address(sys)
+			}).Address[messages.Certs](sys)
 		})
 		must(t, s, web("plain"))
 		must(t, s, sidecar())

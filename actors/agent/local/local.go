@@ -81,16 +81,16 @@ type Config struct {
 
 	// Restarted is true if the agent has joined the LAN pool with the tag healthtag.Starting; see HasRun.
 	Restarted  bool
-	LAN        ask.Address        // receives SetTags; default: no receiver
-	Conditions condition.Reporter // optional
+	LAN        ask.Address[messages.Gossip] // receives SetTags; default: no receiver
+	Conditions condition.Reporter           // optional
 
 	messages.RegistrationConfig
 
 	DataDir string // for persisted registrations; empty: they are in memory only
 
 	View   *messages.Published[messages.LocalView] // required: the actor publishes its registrations here
-	Health ask.Address                             // receives RegistrationsChanged and ChecksChanged; default: no receiver
-	Certs  ask.Address                             // receives PrepareLeaf; default: no receiver
+	Health ask.Address[messages.Health]            // receives RegistrationsChanged and ChecksChanged; default: no receiver
+	Certs  ask.Address[messages.Certs]             // receives PrepareLeaf; default: no receiver
 
 	// Members returns the number of agents in the cluster. In large clusters, an agent
 	// compares less often. nil: the cluster is small.

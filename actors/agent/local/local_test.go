@@ -10,15 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // send sends a request and returns the channel for its answer.
-func send[R any](s *stage, req ask.Request[R]) <-chan messages.Result[R] {
+func send[R any](s *stage, req messages.Request[messages.Local, R]) <-chan messages.Result[R] {
 	box := req.Expect()
-	s.local.Tell(req)
+	s.local.Tell(req.(messages.Local))
 	return box
 }
 
@@ -358,7 +357,7 @@ func TestStartWithDisabledScript(t *testing.T) {
 func TestUnexpectedMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStage(t)
-		s.local.Tell(&messages.Ready{})
+		s.local.Unchecked[any]().Tell(&messages.Ready{})
 		synctest.Wait()
 		if !s.logged("unexpected message") {
 			t.Error("the message was not logged")

@@ -222,7 +222,7 @@ type stage struct {
 	*catalog
 	sys    *actor.ActorSystem
 	cfg    Config
-	local  ask.Address
+	local  ask.Address[messages.Local]
 	parent *actortest.Probe
 	health *actortest.Probe
 	leave  *actortest.Probe
@@ -245,7 +245,7 @@ func newStageOn(t *testing.T, c *catalog, options ...func(*Config)) *stage {
 		health: actortest.NewProbe(t, sys, "health"), leave: actortest.NewProbe(t, sys, "leave"),
 	}
 	s.cfg = Config{
-		Logger: zap.New(core), Node: testNode(), View: s.view, Health: s.health.Address(sys),
+		Logger: zap.New(core), Node: testNode(), View: s.view, Health: s.health.Address[messages.Health](sys),
 		Read: c.read, Register: c.register, Deregister: c.deregister,
 	}
 	for _, option := range options {
@@ -253,7 +253,7 @@ func newStageOn(t *testing.T, c *catalog, options ...func(*Config)) *stage {
 	}
 	// As New does, but the test can reach the shared part.
 	s.shared = newShared(&s.cfg)
-	s.local, s.parent = actortest.Parent(t, sys, produce(s.cfg, s.shared), Name)
+	s.local, s.parent = actortest.Parent[messages.Local](t, sys, produce(s.cfg, s.shared), Name)
 	synctest.Wait()
 	return s
 }
@@ -267,7 +267,7 @@ func (s *stage) want(t *testing.T, when string, want ...string) {
 }
 
 // must sends a request and fails the test if it is refused.
-func must[R any](t *testing.T, s *stage, req ask.Request[R]) {
+func must[R any](t *testing.T, s *stage, req messages.Request[messages.Local, R]) {
 	t.Helper()
 	if _, err := ask.Do(t.Context(), s.local, req); err != nil {
 		t.Fatalf("%T: %v", req, err)
@@ -275,7 +275,7 @@ func must[R any](t *testing.T, s *stage, req ask.Request[R]) {
 }
 
 // mustFail sends a request that must be refused, and returns the error.
-func mustFail[R any](t *testing.T, s *stage, req ask.Request[R]) error {
+func mustFail[R any](t *testing.T, s *stage, req messages.Request[messages.Local, R]) error {
 	t.Helper()
 	_, err := ask.Do(t.Context(), s.local, req)
 	if err == nil {

@@ -33,7 +33,9 @@ type observers struct {
 func newObservers(t *testing.T) (*observers, func(*Config)) {
 	sys := actortest.System(t)
 	o := &observers{probe: actortest.NewProbe(t, sys, "observers")}
-	return o, func(c *Config) { c.LAN, c.Conditions.Supervisor = o.probe.Address(sys), o.probe.Address(sys) }
+	return o, func(c *Config) {
+		c.LAN, c.Conditions.Supervisor = o.probe.Address[messages.Gossip](sys), o.probe.Address[messages.Supervisor](sys)
+	}
 }
 
 func (o *observers) settle() {

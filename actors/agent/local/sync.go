@@ -13,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/rules/healthtag"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -378,15 +379,13 @@ func (a *localActor) withdraw(ctx actor.Context, msg *messages.Withdraw) {
 		Step: msg.Step,
 		Note: fmt.Sprintf("node '%s', services: %d, checks: %d", node.Node, len(a.state.services), len(a.state.checks)),
 	}
-	root, leave, budget := ctx.ActorSystem().Root, ctx.Sender(), msg.Budget
+	leave, budget := mailbox.Requester(ctx), msg.Budget
 	go func() {
 		// This goes on even if this instance of the actor fails.
 		if err := writer.withdraw(&wire.DeregisterRequest{Datacenter: node.Datacenter, Node: node.Node}, budget); err != nil {
 			done = msg.Failed(fmt.Errorf("deregister node '%s' from the catalog: %w", node.Node, err))
 		}
-		if leave != nil {
-			root.Send(leave, done)
-		}
+		leave.Tell(done)
 	}()
 }
 

@@ -20,7 +20,7 @@ const inspectEvery = 2 * time.Second
 type inspectionDue struct{ instance *logsActor }
 
 // inspect reports the destinations that drop lines or cannot be rotated, and schedules the next inspection.
-func (a *logsActor) inspect(self ask.Address) {
+func (a *logsActor) inspect(self ask.Own) {
 	if a.cfg.Control.destinations == nil {
 		return
 	}

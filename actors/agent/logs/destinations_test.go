@@ -102,7 +102,7 @@ func TestDroppedLinesAreACondition(t *testing.T) {
 		repaired, sys, d := make(chan struct{}), actortest.System(t), NewDestinations(&stderr, true)
 		log, control := NewLogger(Options{Destinations: d, Sinks: []io.Writer{d.Stream("stdout", &stalledPage{resume: repaired}), d.Stream("file", fullDisk(repaired))}})
 		supervisor := actortest.NewProbe(t, sys, "conditions")
-		actortest.Parent(t, sys, New(Config{Logger: log, Control: control, Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)}}), Name)
+		actortest.Parent[messages.Logs](t, sys, New(Config{Logger: log, Control: control, Conditions: condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)}}), Name)
 		expect := func(want ...string) {
 			t.Helper()
 			time.Sleep(inspectEvery)

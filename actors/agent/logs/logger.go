@@ -96,7 +96,7 @@ func (c *Control) countError(e messages.LogEntry) {
 }
 
 // attach sets the address of the actor.
-func (c *Control) attach(to ask.Address) { c.queue.attach(to) }
+func (c *Control) attach(to ask.Own) { c.queue.attach(to) }
 
 // setSubscriberLevel sets the lowest level that a subscriber has asked for, if there are
 // subscribers.

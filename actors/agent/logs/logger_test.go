@@ -169,12 +169,12 @@ func TestNoActor(t *testing.T) {
 	sys := actortest.System(t)
 	tests := []struct {
 		name       string
-		to         ask.Address
+		to         ask.Own
 		subscriber bool
 	}{
 		{name: "no_actor"},
 		{name: "actor_has_stopped", subscriber: true},
-		{name: "dead_actor", to: ask.At(sys, sys.NewLocalPID("ghost")), subscriber: true},
+		{name: "dead_actor", to: ask.At[any](sys, sys.NewLocalPID("ghost")), subscriber: true},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -209,7 +209,7 @@ func TestNoActor(t *testing.T) {
 func TestLoggingFromADeadLetter(t *testing.T) {
 	sys := actortest.System(t)
 	log, control := NewLogger(Options{Level: zapcore.InfoLevel})
-	control.attach(ask.At(sys, sys.NewLocalPID("ghost")))
+	control.attach(ask.At[any](sys, sys.NewLocalPID("ghost")))
 	control.setSubscriberLevel(zapcore.InfoLevel, true)
 	var letters int
 	sub := sys.EventStream.Subscribe(func(any) { letters++; log.Warn("dead letter") })
@@ -228,7 +228,7 @@ func TestNotifications(t *testing.T) {
 		probe := actortest.NewProbe(t, sys, Name)
 		notified := func() int { synctest.Wait(); return len(probe.Messages()) }
 		log, control := NewLogger(Options{})
-		control.attach(probe.Address(sys))
+		control.attach(probe.Address[any](sys))
 
 		log.Info("x")
 		if got := notified(); got != 0 {

@@ -189,7 +189,7 @@ func (a *logsActor) release() {
 	if a.inspection != nil {
 		a.inspection.Stop()
 	}
-	a.cfg.Control.attach(ask.Address{})
+	a.cfg.Control.attach(ask.Own{})
 	a.takeEntries()
 	for id := range a.subscribers {
 		a.end(id)

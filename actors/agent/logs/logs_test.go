@@ -23,8 +23,8 @@ type bench struct {
 	control *Control
 	page    page
 	parent  *actortest.Probe
-	at      ask.Address
-	tell    func(any) // sends a message to the actor and waits until it is handled
+	at      ask.Address[messages.Logs]
+	tell    func(messages.Logs) // sends a message to the actor and waits until it is handled
 	stop    func()
 }
 
@@ -36,8 +36,8 @@ func inBubble(t *testing.T, test func(t *testing.T, b *bench)) {
 		b.log, b.control = NewLogger(Options{Level: zapcore.InfoLevel, Sinks: []io.Writer{&b.page}})
 		b.log.Info("before the actor")
 		sys := actortest.System(t)
-		b.at, b.parent = actortest.Parent(t, sys, New(Config{Logger: b.log, Control: b.control}), Name)
-		b.tell = func(m any) { b.at.Tell(m); synctest.Wait() }
+		b.at, b.parent = actortest.Parent[messages.Logs](t, sys, New(Config{Logger: b.log, Control: b.control}), Name)
+		b.tell = func(m messages.Logs) { b.at.Tell(m); synctest.Wait() }
 		b.stop = func() { sys.Root.Stop(b.at.PID()); synctest.Wait() }
 		synctest.Wait()
 		if got := b.parent.Got(); !slices.Equal(got, []string{"Ready{}"}) {
@@ -258,7 +258,7 @@ func TestReconfigure(t *testing.T) {
 func TestUnexpectedMessage(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bench) {
 		b.page.lines()
-		b.tell(&messages.BeginLeave{Why: "not for logs"})
+		b.at.Unchecked[any]().Tell(&messages.BeginLeave{Why: "not for logs"})
 		if got := b.page.lines(); !slices.Equal(got, []string{"[WARN] agent: unexpected message type=*messages.BeginLeave"}) {
 			t.Errorf("logged %q", got)
 		}
@@ -270,7 +270,7 @@ func TestUnexpectedMessage(t *testing.T) {
 func TestQueueOverflow(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bench) {
 		sub := b.subscribe(t, zapcore.WarnLevel)
-		b.control.attach(ask.Address{}) // as during a restart
+		b.control.attach(ask.Own{}) // as during a restart
 		for range 7 {
 			b.log.Warn("w")
 			b.log.Info("i") // below the level of the subscriber
@@ -279,7 +279,7 @@ func TestQueueOverflow(t *testing.T) {
 			b.log.Warn("later")
 			b.log.Info("i")
 		}
-		b.control.attach(b.at)
+		b.control.attach(b.at.Unchecked[any]())
 		b.log.Warn("end")
 		if got, _, _ := strings.Cut(texts(sub.Entries), " "); got != "later+7" {
 			t.Errorf("first received %q, want later+7", got)

@@ -32,9 +32,9 @@ type queue struct {
 	entries levelRings
 	lost    levelCounts // dropped since the last take
 
-	to             ask.Address // the actor; the zero address while it does not run
-	hasSubscribers bool        // the actor has subscribers
-	notified       bool        // entriesWaiting was sent and not yet handled
+	to             ask.Own // the actor; the zero address while it does not run
+	hasSubscribers bool    // the actor has subscribers
+	notified       bool    // entriesWaiting was sent and not yet handled
 }
 
 // put numbers an entry and adds it.
@@ -55,7 +55,7 @@ func (q *queue) put(e messages.LogEntry) {
 // mustNotify reports whether the caller must send entriesWaiting to the actor. It
 // returns true once until the actor has read the queue.
 func (q *queue) mustNotify() bool {
-	if !q.hasSubscribers || q.notified || q.taken == q.seq || q.to == (ask.Address{}) {
+	if !q.hasSubscribers || q.notified || q.taken == q.seq || !q.to.Exists() {
 		return false
 	}
 	q.notified = true
@@ -78,7 +78,7 @@ func (q *queue) take(dst []messages.LogEntry) ([]messages.LogEntry, levelCounts)
 
 // attach sets the address of the actor. The zero address means that the actor does
 // not run.
-func (q *queue) attach(to ask.Address) {
+func (q *queue) attach(to ask.Own) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.to, q.notified = to, false

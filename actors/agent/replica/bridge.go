@@ -35,7 +35,7 @@ const (
 type reader struct {
 	Config
 	log  *zap.Logger
-	self ask.Address
+	self ask.Own
 
 	index  uint64 // up to which the copy has all changes
 	digest uint64 // of the copy, as a server has confirmed it; 0: unconfirmed

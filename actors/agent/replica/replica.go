@@ -107,7 +107,7 @@ type Config struct {
 	// CheckInterval is how often the actor checks that the copy has not changed since its last write. Default: one second.
 	CheckInterval time.Duration
 
-	Local ask.Address // receives StateRestored
+	Local ask.Address[messages.Local] // receives StateRestored
 
 	Conditions condition.Reporter // optional
 }
@@ -125,7 +125,7 @@ func New(cfg Config) actor.Producer {
 type replicaActor struct {
 	cfg    Config
 	log    *zap.Logger
-	self   ask.Address
+	self   ask.Own
 	reader *reader
 	stop   context.CancelFunc // ends the reader
 	timer  *time.Timer        // sends checkDue
@@ -142,6 +142,7 @@ var _ actor.Actor = (*replicaActor)(nil)
 
 // update asks the actor to put a server's response into the copy: the whole catalog, or changes of it.
 type update struct {
+	messages.ToSelf
 	messages.Asked[updated]
 	from *reader
 

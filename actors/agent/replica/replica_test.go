@@ -53,9 +53,9 @@ func newServer(t *testing.T) *server {
 	core, logs := observer.New(zap.WarnLevel)
 	s.logs = logs
 	s.local = actortest.NewProbe(t, sys, "local")
-	actortest.Spawn(t, sys, New(Config{
+	actortest.Spawn[any](t, sys, New(Config{
 		Logger: zap.New(core), Snapshot: s.snapshot, Changes: s.changes, Copy: observedCopy{catalog.NewReplica(s.replica), s},
-		Local: s.local.Address(sys), Contact: &s.contact, Hold: hold,
+		Local: s.local.Address[messages.Local](sys), Contact: &s.contact, Hold: hold,
 	}), Name)
 	return s
 }

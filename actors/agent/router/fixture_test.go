@@ -46,7 +46,7 @@ func healthy(cfg Config) Config {
 
 // agent is a router with three servers in dc1. A server agent also knows three in dc2.
 type agent struct {
-	router  ask.Address
+	router  ask.Address[messages.Router]
 	routes  messages.Published[messages.Routes]
 	lan     *messages.Published[messages.PoolView]
 	servers []messages.Server // of the datacenter that requests are forwarded to, in their first order
@@ -97,7 +97,7 @@ func startAgent(t *testing.T, client bool, members int) *agent {
 	}
 	t.Cleanup(func() { time.Sleep(time.Second) }) // for silent probes
 	a.actor = New(cfg)().(*routerActor)
-	a.router = actortest.Spawn(t, actortest.System(t), func() actor.Actor { return a.actor }, Name)
+	a.router = actortest.Spawn[messages.Router](t, actortest.System(t), func() actor.Actor { return a.actor }, Name)
 	synctest.Wait()
 	a.servers = a.routes.Load().Servers[dc]
 	pass(1500 * time.Millisecond) // the first survey

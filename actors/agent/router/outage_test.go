@@ -54,7 +54,7 @@ type site struct {
 	cfg     Config
 	sys     *actor.ActorSystem
 	produce actor.Producer
-	router  ask.Address
+	router  ask.Address[messages.Router]
 	logs    *observer.ObservedLogs
 
 	mu      sync.Mutex
@@ -77,7 +77,7 @@ func inSite(t *testing.T, members []messages.Member, test func(*site)) {
 				s.locked(func() { s.rejoins[msg.Addresses[0]] = true })
 			}
 			return true
-		}).Address(s.sys)
+		}).Address[messages.Gossip](s.sys)
 		core, logs := observer.New(zap.InfoLevel)
 		s.cfg.Logger, s.logs = zap.New(core), logs
 		catalog := store.NewStore()
@@ -86,7 +86,7 @@ func inSite(t *testing.T, members []messages.Member, test func(*site)) {
 		s.gossip(members...)
 		s.respond(members...)
 		s.produce = New(s.cfg)
-		s.router = actortest.Spawn(t, s.sys, s.produce, Name)
+		s.router = actortest.Spawn[messages.Router](t, s.sys, s.produce, Name)
 		pass(2 * time.Second)
 		test(s)
 	})
@@ -263,7 +263,7 @@ func TestLeaveWithoutCatalog(t *testing.T) {
 	inSite(t, []messages.Member{node(2, "left")}, func(s *site) {
 		actortest.Stop(s.t, s.sys, s.router.PID())
 		s.cfg.Catalog = func() *store.View { return nil }
-		s.router = actortest.Spawn(s.t, s.sys, New(s.cfg), Name)
+		s.router = actortest.Spawn[messages.Router](s.t, s.sys, New(s.cfg), Name)
 		s.respond()
 		s.setLeader(false)
 		s.expect(true)
@@ -292,7 +292,7 @@ func TestOutageEnds(t *testing.T) {
 		s.gossip()
 		s.expect(true)
 		actortest.Stop(s.t, s.sys, s.router.PID())
-		s.router = actortest.Spawn(s.t, s.sys, s.produce, Name)
+		s.router = actortest.Spawn[messages.Router](s.t, s.sys, s.produce, Name)
 		s.expect(true)
 
 		s.router.Tell(&messages.Reconfigure{DNS: messages.DNSConfig{DisableGossipHealth: true}})

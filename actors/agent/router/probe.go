@@ -49,7 +49,7 @@ func (a *routerActor) probe(r round) {
 }
 
 // run probes the servers concurrently. It sends each result as it arrives, so that a silent server delays no decision.
-func (r round) run(ctx context.Context, cfg *Config, router ask.Address) {
+func (r round) run(ctx context.Context, cfg *Config, router ask.Own) {
 	results := make(chan row)
 	for _, p := range r.rows {
 		go func() { results <- p.check(ctx, cfg, r.request) }()

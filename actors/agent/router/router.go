@@ -92,11 +92,11 @@ type Config struct {
 
 	// WANPool receives requests to join the servers of this datacenter that the WAN pool
 	// lacks. Optional.
-	WANPool ask.Address
+	WANPool ask.Address[messages.Gossip]
 	// LANPool receives requests to join the last known servers when no server is alive.
 	// Serf itself tries to reconnect to failed members, but not to those that left.
 	// It also receives the rejoins of an outage. Optional.
-	LANPool ask.Address
+	LANPool ask.Address[messages.Gossip]
 }
 
 // New returns the producer of a router actor.
@@ -117,7 +117,7 @@ type routerActor struct {
 
 	floodTimer *time.Timer
 
-	self         ask.Address
+	self         ask.Own
 	ctx          context.Context // canceled when the actor stops
 	cancel       context.CancelFunc
 	prober       *prober

@@ -239,7 +239,7 @@ func TestRouter(t *testing.T) {
 		var lan messages.Published[messages.PoolView]
 		var routes messages.Published[messages.Routes]
 		lan.Publish(pool("a.dc1", "b.dc1"))
-		r := actortest.Spawn(t, actortest.System(t), New(healthy(Config{LAN: &lan, Routes: &routes})), Name)
+		r := actortest.Spawn[messages.Router](t, actortest.System(t), New(healthy(Config{LAN: &lan, Routes: &routes})), Name)
 		synctest.Wait()
 		before := names(routes.Load().Servers["dc1"])
 		if len(before) != 2 {

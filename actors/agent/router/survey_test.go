@@ -61,7 +61,7 @@ func (tt surveyCase) run(t *testing.T) {
 	supervisor := actortest.NewProbe(t, sys, "supervisor")
 	cfg := healthy(Config{
 		LAN: &lan, Routes: new(messages.Published[messages.Routes]), Client: !tt.server,
-		Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)},
+		Conditions: condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)},
 	})
 	cfg.Certificates = certificates.Load
 	cfg.Diagnose = func(_ context.Context, address string, _ error, fresh bool) (c statusrpc.Condition) {
@@ -70,7 +70,7 @@ func (tt surveyCase) run(t *testing.T) {
 		}
 		return c
 	}
-	router := actortest.Spawn(t, sys, New(cfg), Name)
+	router := actortest.Spawn[messages.Router](t, sys, New(cfg), Name)
 	time.Sleep(5500 * time.Millisecond)
 	if broken.Store(true); tt.reload {
 		certificates.Store(new(tls.Config))
@@ -106,7 +106,7 @@ func TestBlockedDatacenter(t *testing.T) {
 		supervisor := actortest.NewProbe(t, sys, "supervisor")
 		cfg := healthy(Config{
 			LAN: &lan, WAN: &wan, Routes: new(messages.Published[messages.Routes]),
-			Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)},
+			Conditions: condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)},
 		})
 		cfg.Check = func(context.Context, messages.Server, bool) error {
 			if repaired.Load() {
@@ -114,7 +114,7 @@ func TestBlockedDatacenter(t *testing.T) {
 			}
 			return context.DeadlineExceeded
 		}
-		router := actortest.Spawn(t, sys, New(cfg), Name)
+		router := actortest.Spawn[messages.Router](t, sys, New(cfg), Name)
 		expect := func(when string, want bool) {
 			time.Sleep(time.Minute)
 			all := supervisor.Messages()

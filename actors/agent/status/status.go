@@ -71,7 +71,7 @@ type Config struct {
 	Settings func() []statusrpc.Setting
 
 	Conditions condition.Reporter
-	Gossip     ask.Address
+	Gossip     ask.Address[messages.Gossip]
 	Send       func(context.Context, *statusrpc.Report) (statusrpc.Receipt, error)
 }
 

@@ -59,7 +59,7 @@ type datacenter struct {
 }
 
 type agent struct {
-	address ask.Address
+	address ask.Address[messages.Status]
 	own     messages.Published[[]statusrpc.Condition]
 	errors  messages.Published[[]statusrpc.LoggedErrors]
 	raft    messages.Published[messages.RaftStatus]
@@ -77,11 +77,11 @@ func newDatacenter(t *testing.T) *datacenter {
 			}
 			return true
 		})
-		a.address, _ = actortest.Parent(t, sys, New(Config{
+		a.address, _ = actortest.Parent[messages.Status](t, sys, New(Config{
 			FailedNodes: func() []*wire.Node { return nil }, MeshConditions: func() []statusrpc.Condition { return nil },
 			Errors:   func() []statusrpc.LoggedErrors { return *cmp.Or(a.errors.Load(), new([]statusrpc.LoggedErrors)) },
 			Settings: func() []statusrpc.Setting { return nil },
-			Logger:   zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address(sys),
+			Logger:   zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address[messages.Gossip](sys),
 			Own: &a.own, LAN: &d.lan, Raft: &a.raft, Routes: new(messages.Published[messages.Routes]), Autopilot: new(messages.Published[wire.AutopilotState]),
 			Send: func(ctx context.Context, r *statusrpc.Report) (statusrpc.Receipt, error) {
 				if !server {

@@ -88,10 +88,10 @@ func TestOnlyTheLeaderProvesAFault(t *testing.T) {
 		sys, a := actortest.System(t), new(agent)
 		supervisor := actortest.NewProbe(t, sys, "conditions")
 		var deleted, leaderless atomic.Bool
-		a.address, _ = actortest.Parent(t, sys, New(Config{
+		a.address, _ = actortest.Parent[messages.Tokens](t, sys, New(Config{
 			Logger: zap.NewNop(), Tokens: &a.tokens, Configured: secrets{"agent": "own"},
 			Checks: &Checks{
-				Needs: Needs{Node: "n", ACLs: true}, Conditions: condition.Reporter{Supervisor: supervisor.Address(sys)},
+				Needs: Needs{Node: "n", ACLs: true}, Conditions: condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)},
 				ServersHaveACLs: func() bool { return true }, Interval: func() time.Duration { return time.Minute },
 				Inspect: func(_ context.Context, token string, stale bool) (aclresolver.Inspection, error) {
 					if !stale && leaderless.Load() {

@@ -42,7 +42,7 @@ type Config struct {
 	DataDir    string                                    // for these tokens; empty: they are in memory only
 	Tokens     *messages.Published[messages.AgentTokens] // required: the actor publishes the tokens here
 	Checks     *Checks                                   // nil: the tokens are not checked
-	Local      ask.Address                               // gets TokensChanged
+	Local      ask.Address[messages.Local]               // gets TokensChanged
 
 	// Managed returns the latest tokens from the leader of a secure cluster. Optional.
 	Managed func() map[messages.TokenUse]string
@@ -98,7 +98,7 @@ func (a *tokensActor) Receive(ctx actor.Context) {
 		a.startRecheck()
 		a.readManaged()
 		a.started(ctx)
-	case *credentialrpc.Apply:
+	case *credentialrpc.ApplyTokens:
 		if a.readManaged() {
 			a.publish(ctx)
 		}

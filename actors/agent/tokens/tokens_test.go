@@ -22,7 +22,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // agent is a tokens actor over a data directory.
 type agent struct {
-	address ask.Address
+	address ask.Address[messages.Tokens]
 	tokens  messages.Published[messages.AgentTokens]
 }
 
@@ -31,7 +31,7 @@ func start(t *testing.T, dir, configured string) *agent {
 	a := new(agent)
 	sys := actortest.System(t)
 	var parent *actortest.Probe
-	a.address, parent = actortest.Parent(t, sys, New(Config{
+	a.address, parent = actortest.Parent[messages.Tokens](t, sys, New(Config{
 		Logger: zap.NewNop(), Persist: true, DataDir: dir, Tokens: &a.tokens,
 		Configured: map[messages.TokenUse]string{messages.TokenForAgent: configured},
 	}), Name)
@@ -102,7 +102,7 @@ func TestUnreadableFile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, fileName), []byte(`{"agent": `), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, parent := actortest.Parent(t, actortest.System(t), New(Config{
+	_, parent := actortest.Parent[messages.Tokens](t, actortest.System(t), New(Config{
 		Logger: zap.NewNop(), Persist: true, DataDir: dir, Tokens: new(messages.Published[messages.AgentTokens]),
 	}), Name)
 	if failed := actortest.Next[*messages.StartFailed](t, parent); !strings.Contains(failed.Err.Error(), "repair or remove the file") {
@@ -121,8 +121,8 @@ func TestChangedTokensStartASync(t *testing.T) {
 			}
 			return true
 		})
-		cfg := Config{Logger: zap.NewNop(), Tokens: published, Local: local.Address(sys), Configured: secrets{messages.TokenForAgent: "first"}}
-		address, parent := actortest.Parent(t, sys, New(cfg), Name)
+		cfg := Config{Logger: zap.NewNop(), Tokens: published, Local: local.Address[messages.Local](sys), Configured: secrets{messages.TokenForAgent: "first"}}
+		address, parent := actortest.Parent[messages.Tokens](t, sys, New(cfg), Name)
 		actortest.AwaitReady(t, parent)
 		for _, next := range []secrets{
 			cfg.Configured, {messages.TokenForAgent: "first", messages.TokenForDNS: "unrelated"}, {messages.TokenForAgent: "reloaded"},
@@ -143,7 +143,7 @@ func TestReloadReportsAnUnusedToken(t *testing.T) {
 		core, logged := observer.New(zap.WarnLevel)
 		configured := map[messages.TokenUse]string{messages.TokenForAgent: "configured"}
 		cfg := Config{Logger: zap.New(core), Tokens: new(messages.Published[messages.AgentTokens]), Configured: configured}
-		address, parent := actortest.Parent(t, actortest.System(t), New(cfg), Name)
+		address, parent := actortest.Parent[messages.Tokens](t, actortest.System(t), New(cfg), Name)
 		actortest.AwaitReady(t, parent)
 		for _, step := range []struct {
 			overHTTP secret.Text

@@ -56,7 +56,7 @@ type Config struct {
 	Logger      *zap.Logger                              // required
 	Datacenter  string                                   // required
 	Primary     string                                   // the primary datacenter; empty: this one
-	Raft        ask.Address                              // required
+	Raft        ask.Address[messages.Raft]               // required
 	Status      *messages.Published[messages.RaftStatus] // required
 	View        func() *state.View                       // required: returns the latest state
 	Published   *messages.Published[messages.CAHealth]   // required: the actor publishes it
@@ -90,7 +90,7 @@ func New(cfg Config) actor.Producer {
 type authorityActor struct {
 	cfg        Config
 	log        *zap.Logger
-	self       ask.Address
+	self       ask.Own
 	terms      leading.Tracker
 	leadership *leadership // nil unless this server is the leader
 }

@@ -44,8 +44,8 @@ type datacenter struct {
 	name      string
 	fsm       *catalog.FSM
 	index     atomic.Uint64
-	raft      ask.Address
-	actor     ask.Address
+	raft      ask.Address[messages.Raft]
+	actor     ask.Address[messages.Authority]
 	status    messages.Published[messages.RaftStatus]
 	published messages.Published[messages.CAHealth]
 	invoker   atomic.Pointer[dispatch.Invoker] // nil: it is unreachable
@@ -59,7 +59,7 @@ func newWorld(t *testing.T, names ...string) *world {
 	w := &world{T: t, sys: actortest.System(t), all: map[string]*datacenter{}}
 	for _, name := range names {
 		d := &datacenter{world: w, name: name, fsm: catalog.NewFSM()}
-		d.raft = actortest.NewProbeFunc(t, w.sys, "raft-"+name, d.answerAsRaft).Address(w.sys)
+		d.raft = actortest.NewProbeFunc(t, w.sys, "raft-"+name, d.answerAsRaft).Address[messages.Raft](w.sys)
 		w.all[name] = d
 	}
 	return w
@@ -108,7 +108,7 @@ func (w *world) start(name, primary string, settings map[string]any) *datacenter
 	d.status.Publish(&messages.RaftStatus{State: messages.Leader, LeaderID: "me", Ready: true, Term: d.term})
 	core, log := observer.New(zap.InfoLevel)
 	d.log = log
-	d.actor = actortest.Spawn(w.T, w.sys, New(Config{
+	d.actor = actortest.Spawn[messages.Authority](w.T, w.sys, New(Config{
 		Logger: zap.New(core), Datacenter: name, Primary: primary, Raft: d.raft, Status: &d.status, View: d.fsm.View, Published: &d.published,
 		Datacenters: func() []string { return slices.Sorted(maps.Keys(w.all)) }, Invoke: d.invokeThere,
 		Initial: wire.CAConfiguration{Provider: provider, Config: settings},
@@ -137,7 +137,7 @@ func (d *datacenter) initialize(first *connectca.State) {
 // stop ends the leadership, and cuts the datacenter off.
 func (d *datacenter) stop() {
 	d.invoker.Store(nil)
-	if d.actor.PID() != nil {
+	if d.actor.Exists() {
 		_ = d.sys.Root.StopFuture(d.actor.PID()).Wait() // it may have been stopped before
 	}
 }

@@ -178,12 +178,12 @@ func (a *dataplaneActor) run(ctx actor.Context, all map[string]proxy.WatchReques
 	for name, pid := range a.children {
 		if _, ok := all[name]; !ok {
 			a.log.Info("stopping a proxy: it is no longer registered", zap.String("proxy", name), zap.Duration("upstreams_close_in", a.cfg.Drain))
-			ctx.Send(pid, &deregistered{})
+			ctx.Request(pid, &deregistered{})
 			a.draining[pid] = time.AfterFunc(a.cfg.Drain, func() { self.Tell(&drainEnded{pid}) })
 			delete(a.children, name)
 			delete(a.starting, name)
 		} else if changed {
-			ctx.Send(pid, &neighborsChanged{})
+			ctx.Request(pid, &neighborsChanged{})
 		}
 	}
 	for name, request := range all {

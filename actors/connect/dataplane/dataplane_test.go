@@ -115,7 +115,7 @@ func (m *meshKit) run() {
 	}
 	log := &testLog{TB: m}
 	m.Cleanup(log.close)
-	actortest.Spawn(m, actortest.System(m), dataplane.New(dataplane.Config{
+	actortest.Spawn[any](m, actortest.System(m), dataplane.New(dataplane.Config{
 		Logger: zaptest.NewLogger(log), Drain: cmp.Or(m.drain, time.Second), HeaderTimeout: m.headerTimeout, Admin: m.admin, Certificates: m.certificates,
 		Shared: m.shared, Lifecycle: m.lifecycle, Tracing: m.tracing, ReportTraffic: m.meters.attach,
 		Proxies: func(_ context.Context, deliver func(map[string]proxy.WatchRequest)) {

@@ -167,7 +167,7 @@ func (p *sidecar) apply(ctx actor.Context, snap *proxy.Snapshot) {
 		p.startReporting()
 	}
 	if p.syncListeners(ctx); last == nil {
-		ctx.Send(ctx.Parent(), &proxyConfigured{p.name})
+		ctx.Request(ctx.Parent(), &proxyConfigured{p.name})
 	}
 }
 

@@ -45,7 +45,7 @@ type Config struct {
 	Logger     *zap.Logger                              // required
 	Datacenter string                                   // required
 	Primary    string                                   // required: the primary datacenter, which owns all states
-	Raft       ask.Address                              // required
+	Raft       ask.Address[messages.Raft]               // required
 	Status     *messages.Published[messages.RaftStatus] // required
 	Routes     *messages.Published[messages.Routes]     // required
 	View       func() *state.View                       // required: returns the latest state
@@ -55,7 +55,7 @@ type Config struct {
 
 	// With ThroughGateways, Pool and Seeds are required.
 	messages.FederationConfig
-	Pool  ask.Address                   // the WAN pool
+	Pool  ask.Address[messages.Gossip]  // the WAN pool
 	Seeds *messages.Published[[]string] // the actor publishes the addresses of PrimaryGateways
 
 	Conditions condition.Reporter // optional

@@ -60,7 +60,7 @@ func newEnvoys(t *testing.T, tweaks ...func(*Config)) *envoys {
 	e.cfg.Invoker = dispatch.New(dispatch.Config{Datacenter: "dc1", View: e.store.View, Status: &messages.Published[messages.RaftStatus]{}, Rights: rights})
 	sys := actortest.System(t)
 	e.mesh = actortest.NewProbe(t, sys, "mesh")
-	e.cfg.Mesh = e.mesh.Address(sys)
+	e.cfg.Mesh = e.mesh.Address[messages.Mesh](sys)
 	e.start()
 	actortest.Next[*messages.Ready](t, e.parent)
 	e.client = discovery.NewAggregatedDiscoveryServiceClient(e.dial(plain, insecure.NewCredentials()))

@@ -63,7 +63,7 @@ func TestEnvoyReportsAreRejected(t *testing.T) {
 func TestEnvoyReportsUntilItsTokenIsDeleted(t *testing.T) {
 	sys := actortest.System(t)
 	collector := actortest.NewProbe(t, sys, "telemetry")
-	e := newEnvoys(t, func(cfg *Config) { cfg.Telemetry = collector.Address(sys) })
+	e := newEnvoys(t, func(cfg *Config) { cfg.Telemetry = collector.Address[messages.Telemetry](sys) })
 	stream, report := e.streamMetrics("lost", "web%2Fproxy"), counterReport("cluster.db.default.partner.external.other.upstream_cx_total")
 	if err := stream.Send(report); err != nil {
 		t.Fatal(err)

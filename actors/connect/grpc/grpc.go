@@ -80,12 +80,12 @@ type Config struct {
 	Invoker *dispatch.Invoker                          // required
 	Watches *watch.Manager                             // required on servers
 	DNS     *messages.Published[messages.DNSResponder] // required
-	Mesh    ask.Address                                // supplies config snapshots; required with Connect
-	Peering ask.Address                                // handles cluster peers' streams; zero if peering is disabled
-	Pools   []ask.Address                              // the gossip pools in which to advertise the ports; empty on client agents
+	Mesh    ask.Address[messages.Mesh]                 // supplies config snapshots; required with Connect
+	Peering ask.Address[messages.Peering]              // handles cluster peers' streams; zero if peering is disabled
+	Pools   []ask.Address[messages.Gossip]             // the gossip pools in which to advertise the ports; empty on client agents
 
 	// Telemetry receives the traffic figures that proxies report. The zero Address discards them.
-	Telemetry ask.Address
+	Telemetry ask.Address[messages.Telemetry]
 
 	// Bound receives the plaintext and TLS addresses before the actor reports that it is ready. Optional.
 	Bound *messages.Published[[2][]net.Addr]

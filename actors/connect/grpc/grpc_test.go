@@ -43,7 +43,7 @@ type fixture struct {
 	store  *state.Store
 	index  uint64
 	cfg    Config
-	actor  ask.Address
+	actor  ask.Address[messages.GRPC]
 	parent *actortest.Probe
 	pool   *actortest.Probe
 	leave  *actortest.Probe
@@ -93,8 +93,8 @@ func (f *fixture) start() {
 	f.t.Helper()
 	sys := actortest.System(f.t)
 	f.pool, f.leave = actortest.NewProbe(f.t, sys, "pool"), actortest.NewProbe(f.t, sys, "leave")
-	f.cfg.Pools = []ask.Address{f.pool.Address(sys)}
-	f.actor, f.parent = actortest.Parent(f.t, sys, New(f.cfg), Name)
+	f.cfg.Pools = []ask.Address[messages.Gossip]{f.pool.Address[messages.Gossip](sys)}
+	f.actor, f.parent = actortest.Parent[messages.GRPC](f.t, sys, New(f.cfg), Name)
 	f.sys = sys
 }
 

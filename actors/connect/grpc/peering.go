@@ -103,7 +103,7 @@ func (s *services) servePeer(call grpc.ServerStream) error {
 		}
 	}()
 	reason := endpoint.ErrPeeringDisabled.Error()
-	if s.cfg.Peering.PID() != nil {
+	if s.cfg.Peering.Exists() {
 		switch _, err := ask.Do(ctx, s.cfg.Peering, &messages.ServePeer{Open: first.Open, Stream: acceptedStream{stream, callOf(ctx)}, From: callOf(ctx).conn.client.String()}); {
 		case ctx.Err() != nil:
 			return status.Error(codes.FailedPrecondition, "this server is leaving or stopping")

@@ -20,7 +20,7 @@ import (
 func TestPeerMessageSize(t *testing.T) {
 	f, sys := newFixture(t), actortest.System(t)
 	peering := actortest.NewProbe(t, sys, "peering")
-	f.cfg.Peering = peering.Address(sys)
+	f.cfg.Peering = peering.Address[messages.Peering](sys)
 	f.start()
 	actortest.Next[*messages.Ready](t, f.parent)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

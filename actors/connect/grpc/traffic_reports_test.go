@@ -34,7 +34,7 @@ func (r *reportingProxies) Allows(right acl.Right) bool {
 func newReportingProxies(t *testing.T) *reportingProxies {
 	r, sys := &reportingProxies{fixture: newFixture(t)}, actortest.System(t)
 	r.telemetry = actortest.NewProbe(t, sys, "telemetry")
-	r.cfg.Telemetry = r.telemetry.Address(sys)
+	r.cfg.Telemetry = r.telemetry.Address[messages.Telemetry](sys)
 	r.cfg.Invoker = dispatch.New(dispatch.Config{
 		Datacenter: "dc1", View: r.store.View, Status: &messages.Published[messages.RaftStatus]{},
 		Rights: func(acl.Caller) acl.Rights { return &acl.Grant{Rights: r, Accessor: "proxy"} },

@@ -91,7 +91,7 @@ func (a *meshActor) drainOne(ctx actor.Context) {
 		for _, c := range a.children { // in random order
 			if c.counted {
 				a.countProxy(c, false)
-				ctx.Send(c.pid, &rebalance{})
+				ctx.Request(c.pid, &rebalance{})
 				metric.XDSDrained.Add(1)
 				break
 			}

@@ -48,7 +48,7 @@ type fixture struct {
 	tokens  messages.Published[messages.AgentTokens]
 	change  chan struct{} // closed with the next view
 	sys     *actor.ActorSystem
-	mesh    ask.Address
+	mesh    ask.Address[messages.Mesh]
 	actor   *meshActor             // must not be read before synctest.Wait
 	reports atomic.Int32           // of proxy errors
 	breaks  atomic.Pointer[string] // the message type that makes an actor panic
@@ -121,7 +121,7 @@ func newFixture(t *testing.T, client bool, changes ...func(*Config)) *fixture {
 	})
 	node := &wire.Node{Node: "here", Datacenter: "dc1"}
 	cfg := Config{
-		Logger: zap.NewNop(), Server: !client, Node: node, Datacenter: "dc1", CentralConfig: true, Local: &f.local, Tokens: &f.tokens, Watches: watch.New(inv), Invoker: inv, Certs: certs.Address(f.sys), Guard: f.breakable,
+		Logger: zap.NewNop(), Server: !client, Node: node, Datacenter: "dc1", CentralConfig: true, Local: &f.local, Tokens: &f.tokens, Watches: watch.New(inv), Invoker: inv, Certs: certs.Address[messages.Certs](f.sys), Guard: f.breakable,
 		Report: func(ctx context.Context, r *wire.ProxyErrorsRequest) error {
 			f.reports.Add(1)
 			_, err := ask.Do(ctx, f.mesh, &messages.RecordProxyErrors{Agent: r.Agent, Errors: r.Troubles})
@@ -132,7 +132,7 @@ func newFixture(t *testing.T, client bool, changes ...func(*Config)) *fixture {
 		change(&cfg)
 	}
 	produce := New(cfg)
-	f.mesh, _ = actortest.Parent(t, f.sys, f.breakable(func() actor.Actor {
+	f.mesh, _ = actortest.Parent[messages.Mesh](t, f.sys, f.breakable(func() actor.Actor {
 		f.actor = produce().(*meshActor)
 		return f.actor
 	}), Name)

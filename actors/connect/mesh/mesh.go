@@ -70,7 +70,7 @@ type Config struct {
 	Tokens  *messages.Published[messages.AgentTokens] // required: the default token, for proxies registered without one
 	Watches *watch.Manager                            // required
 	Invoker *dispatch.Invoker                         // required
-	Certs   ask.Address                               // issues leaf certificates
+	Certs   ask.Address[messages.Certs]               // issues leaf certificates
 
 	Conditions condition.Reporter // optional
 	DataDir    string             // "": the list of configured proxies is not saved
@@ -253,7 +253,7 @@ func (a *meshActor) subscribe(ctx actor.Context, msg *proxy.WatchProxy) {
 	}
 	self := mailbox.Self(ctx)
 	c.subscribers[msg] = context.AfterFunc(msg.Until, func() { self.Tell(&unsubscribe{key, msg}) })
-	ctx.Send(c.pid, &attach{msg})
+	ctx.Request(c.pid, &attach{msg})
 	a.count(c, msg, 1)
 }
 
@@ -296,7 +296,7 @@ func (a *meshActor) unsubscribe(ctx actor.Context, msg *unsubscribe) {
 	}
 	delete(c.subscribers, msg.subscriber)
 	a.count(c, msg.subscriber, -1)
-	ctx.Send(c.pid, &detach{msg.subscriber})
+	ctx.Request(c.pid, &detach{msg.subscriber})
 	if len(c.subscribers) == 0 {
 		delete(a.children, msg.key)
 		ctx.Stop(c.pid)
@@ -359,7 +359,7 @@ func (a *meshActor) sendRegistrations(ctx actor.Context) {
 func (a *meshActor) sendRegistration(ctx actor.Context, c *child) {
 	if given := c.key.unregistered; given != nil && c.service == nil {
 		c.service = given
-		ctx.Send(c.pid, &registered{&localProxy{node: a.cfg.Node, service: given}, acl.Token(c.key.token)})
+		ctx.Request(c.pid, &registered{&localProxy{node: a.cfg.Node, service: given}, acl.Token(c.key.token)})
 	}
 	view := a.cfg.Local.Load()
 	if c.key.node != "" || c.key.unregistered != nil || view == nil {
@@ -377,5 +377,5 @@ func (a *meshActor) sendRegistration(ctx actor.Context, c *child) {
 		return
 	}
 	c.service, c.token, c.checks = service, token, checks
-	ctx.Send(c.pid, &registered{&localProxy{a.cfg.Node, service, checks}, acl.Token(token)})
+	ctx.Request(c.pid, &registered{&localProxy{a.cfg.Node, service, checks}, acl.Token(token)})
 }

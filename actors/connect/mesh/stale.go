@@ -70,7 +70,7 @@ func (a *meshActor) checkAges(ctx actor.Context, msg *confirmDue) {
 	}
 	t, now := &a.ages, time.Now()
 	for _, c := range a.children {
-		ctx.Send(c.pid, &confirm{})
+		ctx.Request(c.pid, &confirm{})
 	}
 	unconfirmed, bound := map[proxyName]knownProxy{}, t.known.boundAddresses(now)
 	for name, p := range t.known {
@@ -154,7 +154,7 @@ func (a *proxyActor) confirm(ctx actor.Context) {
 	for _, b := range inboundBindings(snap) {
 		p.Addresses = append(p.Addresses, net.JoinHostPort(b.Address, strconv.Itoa(b.Port)))
 	}
-	ctx.Send(ctx.Parent(), &proxySeen{proxyName{a.key.node, a.key.service}, p})
+	ctx.Request(ctx.Parent(), &proxySeen{proxyName{a.key.node, a.key.service}, p})
 }
 
 // probeProxies finds out which of the proxies still serve.

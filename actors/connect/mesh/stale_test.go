@@ -42,7 +42,7 @@ func newStaleFixture(t *testing.T, client bool) *staleFixture {
 		return true
 	})
 	s.fixture = newFixture(t, client, func(cfg *Config) {
-		cfg.DataDir, cfg.Conditions = s.dataDir, condition.Reporter{Supervisor: supervisor.Address(sys)}
+		cfg.DataDir, cfg.Conditions = s.dataDir, condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)}
 		cfg.dial = func(context.Context, string, string) (net.Conn, error) {
 			if err := s.dialError.Load(); err != nil {
 				return nil, *err

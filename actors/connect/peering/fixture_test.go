@@ -71,7 +71,7 @@ type cluster struct {
 }
 
 type server struct {
-	actor   ask.Address
+	actor   ask.Address[messages.Peering]
 	status  messages.Published[messages.RaftStatus]
 	streams messages.Published[map[string]wire.PeerStream]
 	access  dispatch.Access
@@ -96,7 +96,7 @@ func (w *world) newCluster(name, peer string, number int) *cluster {
 			msg.Answer(messages.Applied{Result: c.apply(msg.Entry)})
 		}
 		return true
-	}).Address(w.sys)
+	}).Address[messages.Raft](w.sys)
 	config := &wire.CAConfiguration{ClusterID: fmt.Sprintf("11111111-2222-3333-4444-%012d", number)}
 	root, _, err := connectca.New(config, time.Now())
 	c.must(err)
@@ -105,7 +105,7 @@ func (w *world) newCluster(name, peer string, number int) *cluster {
 	for i := range c.servers {
 		s, host, actorName := &server{}, fmt.Sprintf("10.%d.0.%d", number, i), fmt.Sprint(name, i)
 		following := dispatch.New(dispatch.Config{Datacenter: "dc1", View: c.View, Status: &s.status, Follow: func(q *querycache.Query) { go q.Follow(w.Context()) }})
-		s.actor = actortest.Spawn(w, w.sys, New(Config{
+		s.actor = actortest.Spawn[messages.Peering](w, w.sys, New(Config{
 			Logger: w.log, Datacenter: "dc1", Raft: raft, Status: &s.status, View: c.View, Watches: watch.New(following), Streams: &s.streams, Dial: w.dial,
 			Reserve: func(ctx context.Context, bytes int64) (func(), error) {
 				return c.ledger.Admit(ctx, cmp.Or(c.quotas.Load(), &messages.Quotas{}), c.View, quota.Import(bytes))

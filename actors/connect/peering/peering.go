@@ -49,7 +49,7 @@ const Purpose = "streams to cluster peers"
 type Config struct {
 	Logger     *zap.Logger                              // required
 	Datacenter string                                   // required
-	Raft       ask.Address                              // required
+	Raft       ask.Address[messages.Raft]               // required
 	Status     *messages.Published[messages.RaftStatus] // required
 	View       func() *state.View                       // required: returns the latest state
 	Watches    *watch.Manager                           // required

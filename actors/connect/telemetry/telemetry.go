@@ -67,7 +67,7 @@ type telemetryActor struct {
 	cfg      Config
 	log      *zap.Logger
 	warnings throttle.Lines[string]
-	self     ask.Address
+	self     ask.Own
 	until    context.Context // canceled when the actor stops
 	stop     context.CancelFunc
 

@@ -21,7 +21,7 @@ import (
 
 // server is an actor that reports to itself.
 type server struct {
-	ask.Address
+	ask.Address[messages.Telemetry]
 	status       messages.Published[messages.RaftStatus]
 	sent         atomic.Int64
 	loseReceipts atomic.Bool
@@ -29,7 +29,7 @@ type server struct {
 }
 
 func startServer(t *testing.T) *server {
-	s, self := new(server), new(atomic.Pointer[ask.Address])
+	s, self := new(server), new(atomic.Pointer[ask.Address[messages.Telemetry]])
 	s.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: 1})
 	send := func(ctx context.Context, report *trafficrpc.Report, receipt *trafficrpc.Receipt) (err error) {
 		if s.sent.Add(1); s.unsupported.Load() {
@@ -41,7 +41,7 @@ func startServer(t *testing.T) *server {
 		}
 		return err
 	}
-	address, parent := actortest.Parent(t, actortest.System(t), New(Config{Logger: zap.NewNop(), NodeName: "n1", Datacenter: "dc1", Status: &s.status, Send: send}), Name)
+	address, parent := actortest.Parent[messages.Telemetry](t, actortest.System(t), New(Config{Logger: zap.NewNop(), NodeName: "n1", Datacenter: "dc1", Status: &s.status, Send: send}), Name)
 	actortest.AwaitReady(t, parent)
 	s.Address = address
 	self.Store(&address)

@@ -31,7 +31,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type harness struct {
 	t         *testing.T
 	sys       *actor.ActorSystem
-	autopilot ask.Address
+	autopilot ask.Address[messages.Autopilot]
 	logs      *observer.ObservedLogs
 	status    messages.Published[messages.RaftStatus]
 	lan       messages.Published[messages.PoolView]
@@ -59,8 +59,8 @@ func newSecureHarness(t *testing.T, set string, members []messages.Member, roste
 	s := &harness{t: t, sys: actortest.System(t), logs: logs, peers: peers(set), fail: map[string]error{}, reports: map[string]stats{}}
 	raft := actortest.NewProbeFunc(t, s.sys, "raft", s.raft)
 	s.members(members...)
-	s.autopilot = actortest.Spawn(t, s.sys, New(Config{
-		Logger: zap.New(core), NodeID: "aa", Datacenter: "dc1", Raft: raft.Address(s.sys),
+	s.autopilot = actortest.Spawn[messages.Autopilot](t, s.sys, New(Config{
+		Logger: zap.New(core), NodeID: "aa", Datacenter: "dc1", Raft: raft.Address[messages.Raft](s.sys),
 		Status: &s.status, LAN: &s.lan, State: &s.state,
 		Settings: func() *wire.AutopilotConfig {
 			s.mu.Lock()

@@ -19,14 +19,14 @@ import (
 // send sends the actor the result of one of its goroutines, unless the actor has
 // stopped. After a restart, the new actor must not get results that the old one has
 // asked for.
-func send(actorCtx context.Context, self ask.Address, msg any) {
+func send(actorCtx context.Context, self ask.Own, msg any) {
 	if actorCtx.Err() == nil {
 		self.Tell(msg)
 	}
 }
 
 // fetchPeers returns the peer set, sorted by ID. It runs on a goroutine.
-func fetchPeers(ctx context.Context, raft ask.Address) ([]messages.RaftServer, error) {
+func fetchPeers(ctx context.Context, raft ask.Address[messages.Raft]) ([]messages.RaftServer, error) {
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
 	set, err := ask.Do(ctx, raft, &messages.GetRaftConfiguration{})
@@ -38,7 +38,7 @@ func fetchPeers(ctx context.Context, raft ask.Address) ([]messages.RaftServer, e
 
 // applyChange changes the peer set, or returns messages.ErrNotLeader once the term has ended. A leadership transfer ends the term
 // by succeeding, so its result is awaited for as long as the actor runs. It runs on a goroutine.
-func applyChange(actorCtx, termCtx context.Context, raft ask.Address, c change) error {
+func applyChange(actorCtx, termCtx context.Context, raft ask.Address[messages.Raft], c change) error {
 	if termCtx.Err() != nil { // ask.Do would still send the request
 		return messages.ErrNotLeader
 	}

@@ -24,7 +24,7 @@ type Config struct {
 	Logger     *zap.Logger                              // required
 	NodeID     string                                   // required: ID of this server
 	Datacenter string                                   // required: only its servers count
-	Raft       ask.Address                              // required
+	Raft       ask.Address[messages.Raft]               // required
 	Status     *messages.Published[messages.RaftStatus] // required
 	LAN        *messages.Published[messages.PoolView]   // required
 

@@ -54,7 +54,7 @@ func TestChangeEndsWithItsTerm(t *testing.T) {
 					end()
 				}
 				result := make(chan error, 1)
-				go func() { result <- applyChange(t.Context(), term, raft.Address(sys), c.change) }()
+				go func() { result <- applyChange(t.Context(), term, raft.Address[messages.Raft](sys), c.change) }()
 				synctest.Wait()
 				end()
 				synctest.Wait()

@@ -53,7 +53,7 @@ type world struct {
 	sys    *actor.ActorSystem
 	fsm    *catalog.FSM
 	cfg    Config
-	issuer ask.Address
+	issuer ask.Address[messages.Issuer]
 	first  *machine
 	other  *world // a second cluster on the same network
 
@@ -103,7 +103,7 @@ func newWorldWith(t *testing.T, founding *enroll.Token) *world {
 		t.Fatal(err)
 	}
 	w.cfg = Config{
-		Logger: zap.NewNop(), Raft: actortest.NewProbeFunc(t, w.sys, "raft", w.raft).Address(w.sys), Own: &w.first.current,
+		Logger: zap.NewNop(), Raft: actortest.NewProbeFunc(t, w.sys, "raft", w.raft).Address[messages.Raft](w.sys), Own: &w.first.current,
 		Status: new(messages.Published[messages.RaftStatus]), LAN: new(messages.Published[messages.PoolView]),
 		View: func() *state.View {
 			if w.panics.Load() {
@@ -116,13 +116,13 @@ func newWorldWith(t *testing.T, founding *enroll.Token) *world {
 		w.ok(c.FoundWith(founding, time.Now()))
 		w.cfg.ManagementToken = secret.Text(founding.Initial.ManagementToken)
 	}
-	w.cfg.Conditions.Supervisor = actortest.NewProbeFunc(t, w.sys, "supervisor", w.recordConditions).Address(w.sys)
+	w.cfg.Conditions.Supervisor = actortest.NewProbeFunc(t, w.sys, "supervisor", w.recordConditions).Address[messages.Supervisor](w.sys)
 	w.gossip = actortest.NewProbe(t, w.sys, "gossip")
-	w.cfg.Gossip = w.gossip.Address(w.sys)
+	w.cfg.Gossip = w.gossip.Address[messages.Gossip](w.sys)
 	w.cfg.LAN.Publish(&messages.PoolView{})
 	w.cfg.Status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true, Term: 1, Peers: w.peers})
 	w.register(w.first, must(w.first.agent.SelfSign(c, time.Now())))
-	w.issuer = actortest.Spawn(t, w.sys, New(w.cfg), Name)
+	w.issuer = actortest.Spawn[messages.Issuer](t, w.sys, New(w.cfg), Name)
 	t.Cleanup(func() {
 		for _, m := range w.machines {
 			w.repair(m)
@@ -314,11 +314,13 @@ func (w *world) turnOn(m *machine) {
 	w.locked(func() { m.current.Publish(m.saved) })
 	m.hung.Store(false) // before the first poll, which would otherwise wait for its timeout
 	powered, cut := context.WithCancel(context.Background())
-	siblings := ask.At(w.sys, w.sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+	siblings := ask.At[any](w.sys, w.sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		switch msg := ctx.Message().(type) {
 		case *actor.Started:
-			ctx.Spawn(actor.PropsFromProducer(credentials.New(w.agentConfig(powered, m, ask.At(w.sys, ctx.Self())))))
-		case *credentialrpc.Apply:
+			ctx.Spawn(actor.PropsFromProducer(credentials.New(w.agentConfig(powered, m, ask.At[any](w.sys, ctx.Self())))))
+		case *credentialrpc.ApplyCertificate:
+			msg.Answer(messages.Unit{})
+		case *credentialrpc.ApplyTokens:
 			msg.Answer(messages.Unit{})
 		case *messages.SyncGossipKeys:
 			w.locked(func() { m.used = m.current.Load(); w.changed() })
@@ -330,10 +332,10 @@ func (w *world) turnOn(m *machine) {
 	m.stop = func() { cut(); w.sys.Root.Stop(siblings.PID()) }
 }
 
-func (w *world) agentConfig(powered context.Context, m *machine, siblings ask.Address) credentials.Config {
+func (w *world) agentConfig(powered context.Context, m *machine, siblings ask.Own) credentials.Config {
 	return credentials.Config{
-		Logger: zap.NewNop(), Agent: m.agent, Current: &m.current, Conditions: condition.Reporter{Supervisor: siblings},
-		Certs: siblings, Tokens: siblings, Gossip: siblings, Leave: siblings,
+		Logger: zap.NewNop(), Agent: m.agent, Current: &m.current, Conditions: condition.Reporter{Supervisor: siblings.Unchecked[messages.Supervisor]()},
+		Certs: siblings.Unchecked[messages.Certs](), Tokens: siblings.Unchecked[messages.Tokens](), Gossip: siblings.Unchecked[messages.Gossip](), Leave: siblings.Unchecked[messages.Leave](),
 		Servers: func() []string { return []string{w.first.address} }, Interval: func() time.Duration { return 5 * time.Second },
 		Call: func(ctx context.Context, r *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
 			if w.first.hung.Load() {

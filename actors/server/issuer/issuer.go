@@ -44,13 +44,14 @@ const (
 
 // Config is what the actor needs from the rest of the agent. All fields are required unless noted.
 type Config struct {
-	Logger       *zap.Logger
-	Raft, Gossip ask.Address
-	Audit        ask.Address // optional
-	Status       *messages.Published[messages.RaftStatus]
-	LAN          *messages.Published[messages.PoolView]
-	View         func() *state.View
-	Conditions   condition.Reporter // optional
+	Logger     *zap.Logger
+	Raft       ask.Address[messages.Raft]
+	Gossip     ask.Address[messages.Gossip]
+	Audit      ask.Address[messages.Audit] // optional
+	Status     *messages.Published[messages.RaftStatus]
+	LAN        *messages.Published[messages.PoolView]
+	View       func() *state.View
+	Conditions condition.Reporter // optional
 
 	Own             *messages.Published[enroll.Credentials] // this server's, which become the cluster's if it has none
 	ManagementToken secret.Text                             // created with the cluster; optional

@@ -36,7 +36,7 @@ func TestEntryInFlightCounts(t *testing.T) {
 				w.first.stop()
 				w.sys.Root.Stop(w.issuer.PID())
 				w.wait(0)
-				w.issuer = actortest.Spawn(w.T, w.sys, New(w.cfg), Name)
+				w.issuer = actortest.Spawn[messages.Issuer](w.T, w.sys, New(w.cfg), Name)
 			}
 			if err := w.tryJoin(w.newMachine("b", false), token); !credentialrpc.IsRejected(err) {
 				w.Errorf("restart %v: the token's second use returned %v", restart, err)

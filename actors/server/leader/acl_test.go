@@ -30,7 +30,7 @@ type aclLog struct {
 	fail  int // number of entries that will fail
 
 	failAfter int // if greater than 0: number of entries after which all others fail
-	raft      ask.Address
+	raft      ask.Address[messages.Raft]
 	sys       *actor.ActorSystem
 	status    messages.Published[messages.RaftStatus]
 	term      *leading.Term
@@ -60,7 +60,7 @@ func newACLLog(t *testing.T) *aclLog {
 			return false
 		}
 		return true
-	}).Address(l.sys)
+	}).Address[messages.Raft](l.sys)
 	l.status.Publish(&messages.RaftStatus{State: messages.Leader, Term: 2})
 	terms := leading.Tracker{Raft: l.raft, Status: &l.status, Begin: func(term *leading.Term) { l.term = term }}
 	terms.Sync()
@@ -189,7 +189,7 @@ func TestExpiredTokens(t *testing.T) {
 		l.fail = 1
 
 		s := &fixture{catalog: &fakeCatalog{entries: map[string]catalogNode{}}}
-		s.leader = actortest.Spawn(t, l.sys, New(Config{
+		s.leader = actortest.Spawn[messages.LeaderActor](t, l.sys, New(Config{
 			Logger: zap.NewNop(), Raft: l.raft, Status: &s.status, LAN: &s.lan, Catalog: func() Catalog { return s.catalog },
 			ExpiredTokens: func(now time.Time) ([]string, time.Time) { return ExpiredTokens(l.View(), now, true) },
 		}), Name)

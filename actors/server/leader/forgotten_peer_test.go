@@ -77,13 +77,13 @@ func TestRemoveForgottenPeer(t *testing.T) {
 				msg.Answer(messages.Unit{})
 			}
 			return true
-		}).Address(sys)
+		}).Address[messages.Raft](sys)
 		var status messages.Published[messages.RaftStatus]
 		var cached messages.Published[wire.AutopilotState]
 		status.Publish(&messages.RaftStatus{State: messages.Leader, LeaderID: "a"})
 		cached.Publish(stateWith(peerset.Silent))
 		invoker := dispatch.New(dispatch.Config{
-			Datacenter: "dc1", View: store.View, Status: &status, Raft: actors, Autopilot: &cached, AutopilotActor: actors,
+			Datacenter: "dc1", View: store.View, Status: &status, Raft: actors, Autopilot: &cached, AutopilotActor: actors.Unchecked[messages.Autopilot](),
 		})
 		if removed, err := RemoveForgottenPeer(t.Context(), invoker.As(acl.Token("")), "dc1", "b", id); removed != tt.want || err != nil {
 			t.Errorf("%s: got %t and %v, want %t", name, removed, err, tt.want)

@@ -42,7 +42,7 @@ func TestKeepGateways(t *testing.T) {
 		store := state.NewStore()
 		var status messages.Published[messages.RaftStatus]
 		status.Publish(&messages.RaftStatus{State: messages.Leader})
-		terms := leading.Tracker{Raft: raft.Address(sys), Status: &status, Begin: func(term *leading.Term) {
+		terms := leading.Tracker{Raft: raft.Address[messages.Raft](sys), Status: &status, Begin: func(term *leading.Term) {
 			lan := new(messages.Published[messages.PoolView])
 			go reconcileGateways(term, Config{LAN: lan, Datacenter: "dc1", View: store.View, Gateways: func(_ *state.View, ws memdb.WatchSet, _ time.Time) ([]*wire.ConfigEntryRequest, error) {
 				if looks++; len(writes) > 0 {

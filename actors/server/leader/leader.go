@@ -81,7 +81,7 @@ type Config struct {
 	Logger     *zap.Logger                              // required
 	NodeName   string                                   // required: the name of this server
 	Datacenter string                                   // required
-	Raft       ask.Address                              // required
+	Raft       ask.Address[messages.Raft]               // required
 	Status     *messages.Published[messages.RaftStatus] // required
 	LAN        *messages.Published[messages.PoolView]   // required
 	WAN        *messages.Published[messages.PoolView]   // nil where there is no WAN pool
@@ -160,7 +160,7 @@ type leaderActor struct {
 	cfg        Config
 	log        *zap.Logger
 	reconciler reconciler
-	self       ask.Address
+	self       ask.Own
 	terms      leading.Tracker
 
 	leadership    *leadership                // nil while this server does not lead

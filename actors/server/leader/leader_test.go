@@ -115,7 +115,7 @@ func (c *fakeCatalog) takeWrites() []string {
 // fixture is a leader actor with a fake catalog and a fake raft actor.
 type fixture struct {
 	catalog      *fakeCatalog
-	leader       ask.Address
+	leader       ask.Address[messages.LeaderActor]
 	lan          messages.Published[messages.PoolView]
 	status       messages.Published[messages.RaftStatus]
 	raft         *actortest.Probe
@@ -150,9 +150,9 @@ func newFixture(t *testing.T) *fixture {
 		}
 		return true
 	})
-	s.leader = actortest.Spawn(t, sys, New(Config{
+	s.leader = actortest.Spawn[messages.LeaderActor](t, sys, New(Config{
 		Logger: zap.NewNop(), NodeName: "s1", Datacenter: "dc1",
-		Raft: s.raft.Address(sys), Status: &s.status, LAN: &s.lan, ReconnectTimeout: 72 * time.Hour,
+		Raft: s.raft.Address[messages.Raft](sys), Status: &s.status, LAN: &s.lan, ReconnectTimeout: 72 * time.Hour,
 		Catalog:   func() Catalog { return s.catalog },
 		WaitEnded: func() time.Time { return s.waitEnded },
 		Register:  s.catalog.register, Deregister: s.catalog.deregister, SetCheck: s.catalog.setCheck,

@@ -29,7 +29,7 @@ func stateWhenReady(t *testing.T, l *aclLog, virtualIPs bool) (*state.View, erro
 		synctest.Wait() // deliver a premature LeaderReady before anything is written
 		return l.View()
 	}
-	_, err := establish(l.term, Config{Datacenter: "dc1", Raft: raft.Address(l.sys), View: view, VirtualIPs: virtualIPs})
+	_, err := establish(l.term, Config{Datacenter: "dc1", Raft: raft.Address[messages.Raft](l.sys), View: view, VirtualIPs: virtualIPs})
 	synctest.Wait()
 	select {
 	case v := <-ready:

@@ -49,7 +49,7 @@ type Config struct {
 	Logger     *zap.Logger                                    // required
 	Datacenter string                                         // required
 	Primary    string                                         // the datacenter to copy from; empty or the own one: nothing is copied
-	Raft       ask.Address                                    // required
+	Raft       ask.Address[messages.Raft]                     // required
 	Status     *messages.Published[messages.RaftStatus]       // required
 	View       func() *state.View                             // required: the newest state
 	Tokens     *messages.Published[messages.AgentTokens]      // required: one of them is for replication
@@ -80,7 +80,7 @@ func New(cfg Config) actor.Producer {
 type replicationActor struct {
 	cfg        Config
 	log        *zap.Logger
-	self       ask.Address
+	self       ask.Own
 	work       *work.Group
 	terms      leading.Tracker
 	leadership *leadership // nil while this server does not lead

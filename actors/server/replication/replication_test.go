@@ -85,7 +85,7 @@ func (d *datacenter) token(accessor string, local bool) {
 type fixture struct {
 	*testing.T
 	primary, secondary *datacenter
-	actor              ask.Address
+	actor              ask.Address[messages.Replication]
 	status             messages.Published[messages.RaftStatus]
 	tokens             messages.Published[messages.AgentTokens]
 	progress           messages.Published[wire.ACLReplicationStatus]
@@ -124,13 +124,13 @@ func newFixture(t *testing.T, secret string, options ...func(*Config)) *fixture 
 		return true
 	})
 	cfg := Config{
-		Logger: zap.New(core), Datacenter: "dc2", Primary: "dc1", Raft: raft.Address(sys), Status: &f.status, View: f.secondary.View,
+		Logger: zap.New(core), Datacenter: "dc2", Primary: "dc1", Raft: raft.Address[messages.Raft](sys), Status: &f.status, View: f.secondary.View,
 		Tokens: &f.tokens, Progress: &f.progress, LAN: &f.lan, Read: f.read, ACL: true, ACLTokens: true,
 	}
 	for _, option := range options {
 		option(&cfg)
 	}
-	f.actor = actortest.Spawn(t, sys, New(cfg), Name)
+	f.actor = actortest.Spawn[messages.Replication](t, sys, New(cfg), Name)
 	return f
 }
 

@@ -65,7 +65,7 @@ const (
 type Config struct {
 	Logger     *zap.Logger                              // required
 	Datacenter string                                   // required
-	Raft       ask.Address                              // required
+	Raft       ask.Address[messages.Raft]               // required
 	Status     *messages.Published[messages.RaftStatus] // required
 	View       func() *state.View                       // required: the newest state
 
@@ -85,7 +85,7 @@ func New(cfg Config) actor.Producer {
 type sessionActor struct {
 	cfg        Config
 	log        *zap.Logger
-	self       ask.Address
+	self       ask.Own
 	terms      leading.Tracker
 	leadership *leadership // nil while this server does not lead
 	timer      *time.Timer

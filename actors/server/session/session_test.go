@@ -23,7 +23,7 @@ import (
 type fixture struct {
 	t       *testing.T
 	store   atomic.Pointer[state.Store]
-	session ask.Address
+	session ask.Address[messages.Session]
 	status  messages.Published[messages.RaftStatus]
 
 	mu      sync.Mutex
@@ -47,8 +47,8 @@ func newFixture(t *testing.T) *fixture {
 		}
 		return true
 	})
-	s.session = actortest.Spawn(t, sys, New(Config{
-		Logger: zap.NewNop(), Datacenter: "dc1", Raft: raft.Address(sys), Status: &s.status, View: s.view,
+	s.session = actortest.Spawn[messages.Session](t, sys, New(Config{
+		Logger: zap.NewNop(), Datacenter: "dc1", Raft: raft.Address[messages.Raft](sys), Status: &s.status, View: s.view,
 	}), Name)
 	synctest.Wait()
 	return s

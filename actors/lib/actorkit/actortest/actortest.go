@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -46,9 +47,9 @@ func System(t testing.TB) *actor.ActorSystem {
 
 // Spawn starts an actor under name, and stops it when the test ends. Messages to the
 // actor's parent are dropped; use Parent to read them.
-func Spawn(t testing.TB, sys *actor.ActorSystem, produce actor.Producer, name string) ask.Address {
+func Spawn[P any](t testing.TB, sys *actor.ActorSystem, produce actor.Producer, name string) ask.Address[P] {
 	t.Helper()
-	addr, _ := Parent(t, sys, produce, name)
+	addr, _ := Parent[P](t, sys, produce, name)
 	return addr
 }
 
@@ -56,7 +57,7 @@ func Spawn(t testing.TB, sys *actor.ActorSystem, produce actor.Producer, name st
 // ends. The probe keeps the messages that the actor sends to its supervisor (Ready,
 // StartFailed). If the actor panics, it is restarted at once. Parent returns after the actor
 // has handled Started, so the test may read whatever the actor's callbacks wrote then.
-func Parent(t testing.TB, sys *actor.ActorSystem, produce actor.Producer, name string) (ask.Address, *Probe) {
+func Parent[P any](t testing.TB, sys *actor.ActorSystem, produce actor.Producer, name string) (ask.Address[P], *Probe) {
 	t.Helper()
 	p := &Probe{got: make(chan any, 1024)}
 	child := make(chan *actor.PID, 1)
@@ -87,7 +88,7 @@ func Parent(t testing.TB, sys *actor.ActorSystem, produce actor.Producer, name s
 		awaitWork(t, sys, pid)
 	})
 	<-started.Done()
-	return ask.At(sys, pid), p
+	return ask.At[P](sys, pid), p
 }
 
 // Stop stops an actor and waits for its background work, as the supervisor does.
@@ -142,8 +143,8 @@ func NewProbeFunc(t testing.TB, sys *actor.ActorSystem, name string, answer func
 	return p
 }
 
-// Address returns the address of the probe.
-func (p *Probe) Address(sys *actor.ActorSystem) ask.Address { return ask.At(sys, p.pid) }
+// Address returns the address of the probe, in place of an actor with protocol P.
+func (p *Probe) Address[P any](sys *actor.ActorSystem) ask.Address[P] { return ask.At[P](sys, p.pid) }
 
 // PID returns the probe's PID.
 func (p *Probe) PID() *actor.PID { return p.pid }
@@ -176,11 +177,14 @@ func (p *Probe) Await(t testing.TB, n int) []string {
 	return texts(append(first, p.Messages()...))
 }
 
+// markers matches the protocol markers in a printed message.
+var markers = regexp.MustCompile(`To\w+:\{marker:\{\}\} ?`)
+
 func texts(msgs []any) []string {
 	var all []string
 	for _, m := range msgs {
 		v := reflect.Indirect(reflect.ValueOf(m))
-		all = append(all, revealed(fmt.Sprintf("%s%+v", v.Type().Name(), v), v))
+		all = append(all, revealed(markers.ReplaceAllString(fmt.Sprintf("%s%+v", v.Type().Name(), v), ""), v))
 	}
 	return all
 }

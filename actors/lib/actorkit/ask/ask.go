@@ -21,42 +21,14 @@ import (
 	"github.com/actor-consul/consul/messages"
 )
 
-// An Address reaches an actor from outside of the actor system. The zero value
-// reaches no actor.
-type Address struct {
-	root *actor.RootContext
-	pid  *actor.PID
-}
-
-// At returns the address of pid.
-func At(sys *actor.ActorSystem, pid *actor.PID) Address {
-	return Address{root: sys.Root, pid: pid}
-}
-
-// PID returns the PID of the actor, for use within actors.
-func (a Address) PID() *actor.PID { return a.pid }
-
-// Tell sends a message without waiting for an answer. It never blocks.
-func (a Address) Tell(msg any) {
-	if a.pid != nil {
-		a.root.Send(a.pid, msg)
-	}
-}
-
-// A Request is a message that embeds messages.Asked[R].
-type Request[R any] interface {
-	messages.Refuser
-	Expect() <-chan messages.Result[R]
-}
-
 // Do sends req and waits for its answer or the end of ctx. If ctx ends first, whether
 // the request took effect is unknown. The error then wraps that of ctx.
-func Do[R any](ctx context.Context, to Address, req Request[R]) (R, error) {
+func Do[P, R any](ctx context.Context, to Address[P], req messages.Request[P, R]) (R, error) {
 	box := req.Expect()
 	if to.pid == nil {
 		req.Refuse(messages.ErrUnavailable)
 	} else {
-		to.root.Send(to.pid, req)
+		to.send(req)
 	}
 	select {
 	case r := <-box:

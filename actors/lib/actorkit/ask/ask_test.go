@@ -3,6 +3,7 @@ package ask_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 
 // double asks for twice n.
 type double struct {
+	messages.ToSelf
 	messages.Asked[int]
 	n int
 }
@@ -55,7 +57,7 @@ func TestDo(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				sys := actortest.System(t)
-				to := actortest.Spawn(t, sys, doubler, "doubler")
+				to := actortest.Spawn[any](t, sys, doubler, "doubler")
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				got, err := ask.Do(ctx, to, &double{n: tt.n})
@@ -71,15 +73,34 @@ func TestActorNotRunning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := actortest.System(t)
 		for name, tt := range map[string]struct {
-			to   ask.Address
+			to   ask.Own
 			text string
 		}{
-			"no_address":    {ask.Address{}, "an actor of this agent is not running; try again in a moment"},
-			"never_spawned": {ask.At(sys, sys.NewLocalPID("agent/ghost")), "the ghost actor is not running; try again in a moment"},
+			"no_address":    {ask.Own{}, "an actor of this agent is not running; try again in a moment"},
+			"never_spawned": {ask.At[any](sys, sys.NewLocalPID("agent/ghost")), "the ghost actor is not running; try again in a moment"},
 		} {
 			if _, err := ask.Do(t.Context(), tt.to, &double{n: 1}); !errors.Is(err, messages.ErrUnavailable) || err.Error() != tt.text {
 				t.Errorf("%s: err = %v, want %s", name, err, tt.text)
 			}
+		}
+	})
+}
+
+func TestSubscribersGetOnlyTheirEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := actortest.System(t)
+		local, session := actortest.NewProbe(t, sys, "local"), actortest.NewProbe(t, sys, "session")
+		all := ask.Subscribers[messages.RaftEvent]{
+			ask.Address[messages.LeaderActor]{}, local.Address[messages.Local](sys), session.Address[messages.Session](sys),
+		}
+		all.Tell(&messages.StateRestored{})
+		all.Tell(&messages.LeadershipChanged{Term: 2})
+		synctest.Wait()
+		if got := local.Got(); !slices.Equal(got, []string{"StateRestored{}"}) {
+			t.Errorf("local got %q", got)
+		}
+		if got := session.Got(); !slices.Equal(got, []string{"LeadershipChanged{Leading:false Term:2}"}) {
+			t.Errorf("session got %q", got)
 		}
 	})
 }

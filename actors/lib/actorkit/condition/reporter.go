@@ -4,13 +4,14 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // Reporter sends an actor's conditions to its supervisor. Any goroutine may use it, and the zero value discards them. Each call sends
 // a message, so request paths must limit their calls.
 type Reporter struct {
-	Supervisor ask.Address
+	Supervisor ask.Address[messages.Supervisor]
 	Actor      string
 	Jobs       *Jobs // required for Attempted
 }

@@ -12,7 +12,7 @@ import (
 // Tracker starts and stops an actor's leader work. It belongs to the actor's mailbox, and so do its callbacks. The actor calls
 // Sync when it starts and on messages.LeadershipChanged, and Stop when it stops or restarts.
 type Tracker struct {
-	Raft         ask.Address                              // required for proposals
+	Raft         ask.Address[messages.Raft]               // required for proposals
 	Status       *messages.Published[messages.RaftStatus] // required
 	WriteTimeout time.Duration                            // bounds each proposal; default: only the caller's context does
 
@@ -27,7 +27,7 @@ type Term struct {
 	ctx          context.Context
 	cancel       context.CancelFunc
 	number       uint64
-	raft         ask.Address
+	raft         ask.Address[messages.Raft]
 	status       *messages.Published[messages.RaftStatus]
 	writeTimeout time.Duration
 }

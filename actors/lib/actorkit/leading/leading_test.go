@@ -87,7 +87,7 @@ func TestPropose(t *testing.T) {
 		})
 		var status messages.Published[messages.RaftStatus]
 		var term *leading.Term
-		tracker := leading.Tracker{Raft: raft.Address(sys), Status: &status, WriteTimeout: time.Second, Begin: func(begun *leading.Term) { term = begun }}
+		tracker := leading.Tracker{Raft: raft.Address[messages.Raft](sys), Status: &status, WriteTimeout: time.Second, Begin: func(begun *leading.Term) { term = begun }}
 		status.Publish(leader(1))
 		tracker.Sync()
 		propose := func(ctx context.Context) (any, error) {

@@ -11,7 +11,7 @@ import (
 
 // Propose commits an entry through this server's Raft node and returns the state machine's result. It blocks, and never forwards
 // the entry to another server. Work that depends on what one leader knows uses Term.Propose instead.
-func Propose(ctx context.Context, raft ask.Address, t wire.MessageType, body any) (result any, err error) {
+func Propose(ctx context.Context, raft ask.Address[messages.Raft], t wire.MessageType, body any) (result any, err error) {
 	entry, err := wire.Encode(t, body)
 	if err != nil {
 		return nil, rejection{err}
@@ -41,7 +41,7 @@ func (t *Term) ProposeEncoded(ctx context.Context, entry []byte) (result any, er
 	return apply(ctx, t.raft, &messages.ApplyEntry{Entry: entry, Term: t.number})
 }
 
-func apply(ctx context.Context, raft ask.Address, request *messages.ApplyEntry) (any, error) {
+func apply(ctx context.Context, raft ask.Address[messages.Raft], request *messages.ApplyEntry) (any, error) {
 	if err := context.Cause(ctx); err != nil { // ask.Do would still send the entry
 		return nil, err
 	}

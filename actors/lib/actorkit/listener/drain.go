@@ -7,6 +7,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -103,22 +105,19 @@ func (s Slots) Release() { <-s }
 
 // Report answers the Drain of a leave plan, from any goroutine.
 type Report struct {
-	root *actor.RootContext
-	to   *actor.PID
+	to   ask.Address[messages.Leave]
 	step messages.StepID
 }
 
 // ReportOn returns the Report for the message that ctx handles.
 func ReportOn(ctx actor.Context, msg *messages.Drain) Report {
-	return Report{root: ctx.ActorSystem().Root, to: ctx.Sender(), step: msg.Step}
+	return Report{to: mailbox.Requester(ctx), step: msg.Step}
 }
 
 // Done says that the drain has ended. The note tells the user what was done; err is what
 // went wrong.
 func (r Report) Done(note string, err error) {
-	if r.to != nil {
-		r.root.Send(r.to, &messages.StepDone{Step: r.step, Note: note, Err: err})
-	}
+	r.to.Tell(&messages.StepDone{Step: r.step, Note: note, Err: err})
 }
 
 // WhenIdle reports, from a goroutine, when a drain has waited for n requests: idle is then closed. thing names one of them, in

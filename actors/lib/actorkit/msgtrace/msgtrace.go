@@ -4,12 +4,10 @@
 package msgtrace
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"go/token"
 	"reflect"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -18,24 +16,20 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/messages"
 )
 
-const (
-	// maxReaders equals the log's limit.
-	maxReaders = 64
-	// senderHeader is the envelope's header that holds the ID of the sender's PID.
-	senderHeader = "trace-sender"
-)
+// maxReaders equals the log's limit.
+const maxReaders = 64
 
 // Tracer passes the handled messages on to its readers. Any goroutine may use it. A nil Tracer traces nothing.
 type Tracer struct {
 	root   string   // the supervisor's name, with which every PID begins
 	actors []string // see SetActors
 
-	active  atomic.Bool // there is a reader
-	running sync.Map    // by goroutine: the ID of the PID whose message it is handling
-	seq     atomic.Uint64
+	active atomic.Bool // there is a reader
+	seq    atomic.Uint64
 
 	mu      sync.Mutex
 	readers []*reader
@@ -59,9 +53,8 @@ func (t *Tracer) Check(names ...string) error {
 
 // Span is the handling of one message. It is empty while there is no reader.
 type Span struct {
-	tracer    *Tracer
-	goroutine string
-	event     event
+	tracer *Tracer
+	event  event
 }
 
 // event is a handled message. Sender and receiver are the IDs of PIDs.
@@ -86,16 +79,7 @@ func (t *Tracer) Begin(ctx actor.Context) Span {
 	if t == nil || !t.active.Load() || ctx.Message() == nil {
 		return Span{}
 	}
-	e := event{receiver: ctx.Self().Id, message: reflect.TypeOf(ctx.Message())}
-	if sender := ctx.Sender(); sender != nil {
-		e.sender = sender.Id
-	} else if header := ctx.MessageHeader(); header != nil {
-		e.sender = header.Get(senderHeader)
-	}
-	goroutine := currentGoroutine()
-	t.running.Store(goroutine, e.receiver)
-	e.at = time.Now()
-	return Span{t, goroutine, e}
+	return Span{t, event{at: time.Now(), sender: ask.Sender(ctx), receiver: ctx.Self().Id, message: reflect.TypeOf(ctx.Message())}}
 }
 
 // End records the span. It never waits for a reader.
@@ -104,39 +88,11 @@ func (s Span) End() {
 		return
 	}
 	s.event.took = time.Since(s.event.at)
-	s.tracer.running.Delete(s.goroutine)
 	s.tracer.mu.Lock()
 	defer s.tracer.mu.Unlock()
 	for _, r := range s.tracer.readers {
 		r.add(s.event)
 	}
-}
-
-// currentGoroutine returns the number of the calling goroutine, which Go shows only in a stack trace.
-func currentGoroutine() string {
-	trace := make([]byte, 32)
-	number, _, _ := bytes.Cut(trace[:runtime.Stack(trace, false)], []byte(" ["))
-	return string(number)
-}
-
-// Mailbox returns a mailbox that records the actor that sends each message during a trace.
-func (t *Tracer) Mailbox(inner actor.Mailbox) actor.Mailbox { return &mailbox{inner, t} }
-
-type mailbox struct {
-	actor.Mailbox
-	tracer *Tracer
-}
-
-// PostUserMessage implements actor.Mailbox. It runs on the sender's goroutine.
-func (m *mailbox) PostUserMessage(msg any) {
-	if _, wrapped := msg.(*actor.MessageEnvelope); !wrapped && m.tracer.active.Load() {
-		if sender, ok := m.tracer.running.Load(currentGoroutine()); ok {
-			envelope := actor.WrapEnvelope(msg)
-			envelope.SetHeader(senderHeader, sender.(string))
-			msg = envelope
-		}
-	}
-	m.Mailbox.PostUserMessage(msg)
 }
 
 // Subscribe starts a trace, which lasts until ctx ends or Unsubscribe is called. Format its entries with Text or JSON.

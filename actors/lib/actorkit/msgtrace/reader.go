@@ -125,10 +125,8 @@ func (r *reader) take(all bool) (events []event, lost int) {
 }
 
 func (r *reader) entry(e event) messages.LogEntry {
-	return messages.LogEntry{
-		Seq: r.tracer.seq.Add(1), Time: e.at, Text: strings.TrimPrefix(e.message.String(), "*"),
-		Fields: []zap.Field{zap.String("", r.describe(e.sender)), zap.String("", r.describe(e.receiver)), zap.Duration("", e.took)},
-	}
+	l := line{Time: e.at, Sender: r.describe(e.sender), Receiver: r.describe(e.receiver), Message: strings.TrimPrefix(e.message.String(), "*"), Took: e.took}
+	return messages.LogEntry{Seq: r.tracer.seq.Add(1), Time: e.at, Text: l.Message, Fields: []zap.Field{zap.Reflect("trace", l)}}
 }
 
 // line is an entry as JSON.
@@ -145,7 +143,7 @@ func lineOf(e messages.LogEntry) line {
 	if len(e.Fields) == 0 { // it is not about a message
 		return line{Time: e.Time, Notice: strings.Replace(e.Text, "log line", "line", 1)}
 	}
-	return line{Time: e.Time, Sender: e.Fields[0].String, Receiver: e.Fields[1].String, Message: e.Text, Took: time.Duration(e.Fields[2].Integer)}
+	return e.Fields[0].Interface.(line)
 }
 
 // Text appends an entry as a line of text, without a line break.

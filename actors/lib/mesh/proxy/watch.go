@@ -11,9 +11,9 @@ import (
 // WatchProxy subscribes to a proxy's config snapshot and its updates.
 //
 //	From:  grpc
-//	To:    mesh
 //	Reply: Update, with each call of Deliver
 type WatchProxy struct {
+	messages.ToMesh
 	Until context.Context // cancels the subscription; one update may still be in flight
 
 	ID   string // the proxy's service ID

@@ -67,7 +67,7 @@ func newACLServerOf(t *testing.T, primary string, copies endpoint.ACLCopies) *ac
 	})
 	s.inv = dispatch.New(dispatch.Config{
 		Features:   operations.WithoutActors(),
-		Datacenter: "dc1", View: s.View, Status: &status, Raft: log.Address(sys), DataDir: s.dir,
+		Datacenter: "dc1", View: s.View, Status: &status, Raft: log.Address[messages.Raft](sys), DataDir: s.dir,
 		ACL: endpoint.ACLSettings{
 			Enabled: true, DefaultPolicy: "deny", PrimaryDatacenter: primary, Copies: func() endpoint.ACLCopies { return copies },
 		},

@@ -32,7 +32,7 @@ func TestAwaitedRestoreNeedsEnrolledServers(t *testing.T) {
 		status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true, Peers: func() []messages.RaftServer {
 			return []messages.RaftServer{{ID: "id", Address: "192.0.2.1:8300"}}
 		}, LocalReadIndex: func() (index messages.ReadIndex, ok bool) { return index, true }})
-		inv := dispatch.New(dispatch.Config{Datacenter: "dc1", Secure: true, Status: &status, View: fsm.View, Raft: raft.Address(sys)})
+		inv := dispatch.New(dispatch.Config{Datacenter: "dc1", Secure: true, Status: &status, View: fsm.View, Raft: raft.Address[messages.Raft](sys)})
 		write := func(change *wire.SystemMetadataRequest) {
 			entry, _ := wire.Encode(wire.SystemMetadataRequestType, change)
 			fsm.Apply(&hraft.Log{Index: fsm.View().LastIndex() + 1, Data: entry})

@@ -23,7 +23,7 @@ type timedCall struct {
 	context.Context
 	cancel  context.CancelCauseFunc
 	timeout time.Duration // 0: none
-	router  *ask.Address
+	router  *ask.Address[messages.Router]
 	slowIn  string // the datacenter to report to the router; empty: none
 
 	connected time.Time // see Connected

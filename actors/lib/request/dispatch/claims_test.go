@@ -34,7 +34,7 @@ func TestIDIsNotTakenWhileItsWriteIsInFlight(t *testing.T) {
 			return true
 		})
 		inv := dispatch.New(dispatch.Config{
-			Datacenter: "dc1", View: s.store.View, Status: &s.status, Raft: raft.Address(sys), ACL: endpoint.ACLSettings{Enabled: true},
+			Datacenter: "dc1", View: s.store.View, Status: &s.status, Raft: raft.Address[messages.Raft](sys), ACL: endpoint.ACLSettings{Enabled: true},
 			Rights: func(c acl.Caller) acl.Rights { name, _ := c.Secret(); return serviceOwner(name) },
 		})
 		register := func(name, id string) <-chan error {

@@ -45,7 +45,7 @@ func newGuarded(t *testing.T) *guarded {
 	status.Publish(&messages.RaftStatus{State: messages.Leader, Ready: true})
 	rights := aclresolver.New(aclresolver.Config{Enabled: true, Datacenter: "dc1", Tokens: new(messages.Published[messages.AgentTokens]), View: g.store.View, Server: true})
 	g.inv = dispatch.New(dispatch.Config{
-		Datacenter: "dc1", View: g.store.View, Status: &status, Raft: raft.Address(sys), Rights: rights.Rights,
+		Datacenter: "dc1", View: g.store.View, Status: &status, Raft: raft.Address[messages.Raft](sys), Rights: rights.Rights,
 		Follow: func(q *querycache.Query) { go q.Follow(t.Context()) },
 	})
 	return g

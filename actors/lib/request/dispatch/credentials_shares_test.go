@@ -31,7 +31,7 @@ func newIssuingLeader(t *testing.T) *server {
 		return true
 	})
 	s := newConfiguredServer(t, func(cfg *dispatch.Config) {
-		cfg.Features = []any{operations.NewCredentials(issuer.Address(sys), cfg.Raft)}
+		cfg.Features = []any{operations.NewCredentials(issuer.Address[messages.Issuer](sys), cfg.Raft)}
 	})
 	s.lead()
 	return s

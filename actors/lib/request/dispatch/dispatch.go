@@ -80,7 +80,7 @@ type Config struct {
 	Datacenter string                                   // required
 	View       func() *state.View                       // required: the newest state
 	Status     *messages.Published[messages.RaftStatus] // required
-	Raft       ask.Address                              // required
+	Raft       ask.Address[messages.Raft]               // required
 
 	// Rights returns what a caller may do. Default: acl.Unrestricted.
 	Rights func(acl.Caller) acl.Rights
@@ -100,22 +100,22 @@ type Config struct {
 	// Optional: without it that state cannot be asked for.
 	Autopilot *messages.Published[wire.AutopilotState]
 	// AutopilotActor polls the servers on request. The zero Address: clients get the published state.
-	AutopilotActor ask.Address
+	AutopilotActor ask.Address[messages.Autopilot]
 
 	// GossipLAN and GossipWAN are the gossip pools. The zero Address: operations do not reach
 	// the pool.
-	GossipLAN, GossipWAN ask.Address
+	GossipLAN, GossipWAN ask.Address[messages.Gossip]
 
 	// Coordinates collects the coordinates of nodes. The zero Address: updates fail.
-	Coordinates ask.Address
+	Coordinates ask.Address[messages.Coordinate]
 	// Backups is notified of each snapshot that a client has read to its end or stored. Optional.
-	Backups ask.Address
+	Backups ask.Address[messages.Status]
 	// Sessions keeps the deadlines of sessions while this server leads. The zero Address:
 	// renewals fail.
-	Sessions ask.Address
+	Sessions ask.Address[messages.Session]
 	// Authority changes the certificate authority of the mesh, and speaks to Vault, while this server leads. The zero Address:
 	// such requests fail.
-	Authority ask.Address
+	Authority ask.Address[messages.Authority]
 
 	// Features holds the settings of the operations that other packages declare: one pointer of each type. See Feature.
 	Features []any
@@ -139,7 +139,7 @@ type Config struct {
 	// LAN is the LAN pool, whose tags have the versions of this datacenter's servers. nil: all run this version.
 	LAN *messages.Published[messages.PoolView]
 	// Failed is the router. It is told about each server that could not be reached or is slow, and probes servers on request. Optional.
-	Failed ask.Address
+	Failed ask.Address[messages.Router]
 	// Conditions are this agent's own. A request that fails because of one names it, and is not held. Optional.
 	Conditions *messages.Published[[]statusrpc.Condition]
 

@@ -70,7 +70,7 @@ func newConfiguredServer(t *testing.T, configure func(*dispatch.Config)) *server
 		}
 		return true
 	})
-	cfg := dispatch.Config{Features: operations.WithoutActors(), Datacenter: "dc1", View: s.store.View, Status: &s.status, Raft: raft.Address(sys), Autopilot: &s.autopilot}
+	cfg := dispatch.Config{Features: operations.WithoutActors(), Datacenter: "dc1", View: s.store.View, Status: &s.status, Raft: raft.Address[messages.Raft](sys), Autopilot: &s.autopilot}
 	configure(&cfg)
 	s.inv = dispatch.New(cfg)
 	return s

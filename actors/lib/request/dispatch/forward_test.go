@@ -65,7 +65,7 @@ func withRouter(t *testing.T, address string, needsLeader bool, delay time.Durat
 		}
 		return true
 	})
-	return func(cfg *dispatch.Config) { cfg.Failed = router.Address(sys) }
+	return func(cfg *dispatch.Config) { cfg.Failed = router.Address[messages.Router](sys) }
 }
 
 func serverAt(dc, addr string) messages.Server {
@@ -493,7 +493,7 @@ func TestRemovedServerIsDemoted(t *testing.T) {
 	const removed, other = "10.0.0.1:8300", "10.0.0.2:8300"
 	sys := actortest.System(t)
 	router := actortest.NewProbe(t, sys, "router")
-	c := newCallingAgent(true, func(cfg *dispatch.Config) { cfg.Failed = router.Address(sys) })
+	c := newCallingAgent(true, func(cfg *dispatch.Config) { cfg.Failed = router.Address[messages.Router](sys) })
 	c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", removed), serverAt("dc1", other)}}})
 	c.answer = func(_ context.Context, address string, _ any) error {
 		if address == removed {

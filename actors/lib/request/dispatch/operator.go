@@ -50,7 +50,7 @@ func (inv *Invoker) autopilot() (*wire.AutopilotState, error) {
 
 // CheckServers polls the servers, unless the client accepts the result of autopilot's last periodic poll.
 func (inv *Invoker) CheckServers(ctx context.Context, args *wire.DCSpecificRequest) (*wire.AutopilotState, error) {
-	if args.UseCache || inv.cfg.AutopilotActor.PID() == nil {
+	if args.UseCache || !inv.cfg.AutopilotActor.Exists() {
 		return inv.autopilot()
 	}
 	return ask.Do(ctx, inv.cfg.AutopilotActor, &messages.CheckServers{})

@@ -58,7 +58,7 @@ func newScriptedServer(t *testing.T) *scriptedServer {
 	})
 	c.cfg = dispatch.Config{
 		Features:   operations.WithoutActors(),
-		Datacenter: "dc1", View: state.NewStore().View, Status: &c.status, Routes: &c.routes, Raft: raft.Address(sys), Autopilot: &c.autopilot,
+		Datacenter: "dc1", View: state.NewStore().View, Status: &c.status, Routes: &c.routes, Raft: raft.Address[messages.Raft](sys), Autopilot: &c.autopilot,
 	}
 	c.inv = dispatch.New(c.cfg)
 	return c

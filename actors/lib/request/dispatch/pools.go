@@ -48,7 +48,7 @@ func keyringOperation(ctx context.Context, a Access, args *wire.KeyringRequest, 
 		return errors.New("argument error: LocalOnly can only be used for List operations") // Consul's text
 	}
 	all := !args.LocalOnly && !args.Forwarded
-	if all && a.cfg.GossipWAN.PID() != nil {
+	if all && a.cfg.GossipWAN.Exists() {
 		reply.Responses = append(reply.Responses, a.changeKeyring(ctx, a.cfg.GossipWAN, true, args))
 	}
 	reply.Responses = append(reply.Responses, a.changeKeyring(ctx, a.cfg.GossipLAN, false, args))
@@ -75,7 +75,7 @@ func keyringOperation(ctx context.Context, a Access, args *wire.KeyringRequest, 
 	return nil
 }
 
-func (inv *Invoker) changeKeyring(ctx context.Context, pool ask.Address, wan bool, args *wire.KeyringRequest) *wire.KeyringResponse {
+func (inv *Invoker) changeKeyring(ctx context.Context, pool ask.Address[messages.Gossip], wan bool, args *wire.KeyringRequest) *wire.KeyringResponse {
 	got, err := ask.Do(ctx, pool, &messages.ChangeKeyring{
 		Verb: messages.KeyringVerb(args.Operation), Key: secret.Text(args.Key), RelayFactor: args.RelayFactor,
 	})

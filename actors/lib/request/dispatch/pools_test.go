@@ -43,7 +43,7 @@ func (c *scriptedServer) pools(t *testing.T) (asked *[]string) {
 			return true
 		})
 	}
-	c.cfg.GossipLAN, c.cfg.GossipWAN = probe(messages.LAN).Address(sys), probe(messages.WAN).Address(sys)
+	c.cfg.GossipLAN, c.cfg.GossipWAN = probe(messages.LAN).Address[messages.Gossip](sys), probe(messages.WAN).Address[messages.Gossip](sys)
 	c.inv = dispatch.New(c.cfg)
 	return asked
 }

@@ -17,7 +17,7 @@ type proposals struct {
 }
 
 // apply proposes an entry, and waits for its result.
-func (p *proposals) apply(ctx context.Context, raft ask.Address, msg *messages.ApplyEntry) (messages.Applied, error) {
+func (p *proposals) apply(ctx context.Context, raft ask.Address[messages.Raft], msg *messages.ApplyEntry) (messages.Applied, error) {
 	p.inFlight.Add(1)
 	defer p.inFlight.Add(-1)
 	applied, err := ask.Do(ctx, raft, msg)
@@ -28,7 +28,7 @@ func (p *proposals) apply(ctx context.Context, raft ask.Address, msg *messages.A
 }
 
 // await waits until all earlier entries are applied or have failed.
-func (p *proposals) await(ctx context.Context, raft ask.Address) error {
+func (p *proposals) await(ctx context.Context, raft ask.Address[messages.Raft]) error {
 	idle := p.inFlight.Load() == 0 // loaded first, because an entry counts as failed before it leaves inFlight
 	failed := p.failed.Load()
 	if idle && failed == p.awaited.Load() {

@@ -28,7 +28,7 @@ func TestProposalsAreAwaitedUntilFinished(t *testing.T) {
 			}
 		}
 		return true
-	}).Address(sys)
+	}).Address[messages.Raft](sys)
 
 	var p proposals
 	ctx, giveUp := context.WithCancel(t.Context())

@@ -63,7 +63,7 @@ func TestSessionRenew(t *testing.T) {
 						msg.Answer(!tt.ended)
 					}
 					return true
-				}).Address(sys)
+				}).Address[messages.Raft](sys)
 				var status messages.Published[messages.RaftStatus]
 				status.Publish(&messages.RaftStatus{State: messages.Leader, LeaderAddr: "10.0.0.1:8300"})
 				if tt.role == follower {
@@ -71,7 +71,7 @@ func TestSessionRenew(t *testing.T) {
 				}
 				called := ""
 				inv := dispatch.New(dispatch.Config{
-					Datacenter: "dc1", View: store.View, Status: &status, Raft: probe, Sessions: probe,
+					Datacenter: "dc1", View: store.View, Status: &status, Raft: probe, Sessions: probe.Unchecked[messages.Session](),
 					Call: func(_ context.Context, address, method string, _ wire.Request, _ any) error {
 						if method != "Session.Renew" {
 							t.Errorf("%s was called", method)

@@ -54,7 +54,7 @@ func newSnapshotAgent(t *testing.T, client bool) *snapshotAgent {
 		return true
 	})
 	k.inv = dispatch.New(dispatch.Config{
-		Datacenter: "dc1", View: k.store.View, Status: &k.status, Raft: raft.Address(sys), Routes: &k.routes, Client: client,
+		Datacenter: "dc1", View: k.store.View, Status: &k.status, Raft: raft.Address[messages.Raft](sys), Routes: &k.routes, Client: client,
 		Snapshot: func(_ context.Context, address string, _ *wire.SnapshotRequest, in io.Reader, reply *wire.SnapshotResponse) (io.ReadCloser, error) {
 			k.called = append(k.called, address)
 			return k.call(address, in, reply)

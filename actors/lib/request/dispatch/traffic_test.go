@@ -25,7 +25,9 @@ func newTrafficLeader(t *testing.T, received func(*trafficrpc.StoreReport)) (s *
 		}
 		return true
 	})
-	s = newConfiguredServer(t, func(cfg *dispatch.Config) { cfg.Features = []any{&operations.Telemetry{Actor: telemetry.Address(sys)}} })
+	s = newConfiguredServer(t, func(cfg *dispatch.Config) {
+		cfg.Features = []any{&operations.Telemetry{Actor: telemetry.Address[messages.Telemetry](sys)}}
+	})
 	s.lead()
 	return s, func() error {
 		return dispatch.Do(t.Context(), s.inv.As(anonymous), operations.ReportTraffic, &trafficrpc.Report{Datacenter: "dc1", Agent: "n1"}, new(trafficrpc.Receipt))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -16,7 +17,7 @@ import (
 func TestCallersReachTheStatus(t *testing.T) {
 	sys := actortest.System(t)
 	supervisor := actortest.NewProbe(t, sys, "supervisor")
-	r, caller := New(zap.NewNop()).ReportTo(condition.Reporter{Supervisor: supervisor.Address(sys)}), netip.MustParseAddr("10.0.0.1")
+	r, caller := New(zap.NewNop()).ReportTo(condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)}), netip.MustParseAddr("10.0.0.1")
 	busy := errors.New("busy")
 	err := r.Explain("outer", caller, r.Reject("slots", caller, busy))
 	if !errors.Is(err, busy) || err.Error() != "busy (limit: slots, caller: 10.0.0.1)" {

@@ -23,14 +23,14 @@ import (
 
 // Credentials configures the operations on a secure cluster's credentials. With the zero value, they fail.
 type Credentials struct {
-	issuer ask.Address // manages the credentials while this server leads
-	raft   ask.Address // removes servers
+	issuer ask.Address[messages.Issuer] // manages the credentials while this server leads
+	raft   ask.Address[messages.Raft]   // removes servers
 
 	syncs *fair.Pool // see maxSyncs
 }
 
 // NewCredentials returns the settings for a server of a secure cluster.
-func NewCredentials(issuer, raft ask.Address) *Credentials {
+func NewCredentials(issuer ask.Address[messages.Issuer], raft ask.Address[messages.Raft]) *Credentials {
 	return &Credentials{issuer: issuer, raft: raft, syncs: fair.NewPool(maxSyncs)}
 }
 
@@ -82,7 +82,7 @@ var (
 
 // mayIssue returns an error unless this server is the confirmed leader of a secure cluster.
 func mayIssue(ctx context.Context, a dispatch.Access) error {
-	if err := a.ConfirmLeader(ctx); err != nil || dispatch.Feature[Credentials](a).issuer.PID() != nil {
+	if err := a.ConfirmLeader(ctx); err != nil || dispatch.Feature[Credentials](a).issuer.Exists() {
 		return err
 	}
 	return credentialrpc.ErrNotSecure
@@ -102,7 +102,7 @@ func AdmitEphemeral(a dispatch.Access) error {
 	return nil
 }
 
-func askIssuer[R any](ctx context.Context, a dispatch.Access, request ask.Request[R], reply *R) (err error) {
+func askIssuer[R any](ctx context.Context, a dispatch.Access, request messages.Request[messages.Issuer, R], reply *R) (err error) {
 	if err = mayIssue(ctx, a); err == nil {
 		*reply, err = ask.Do(ctx, dispatch.Feature[Credentials](a).issuer, request)
 	}

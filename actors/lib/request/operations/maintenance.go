@@ -19,7 +19,7 @@ import (
 
 // Orders configures Maintenance.
 type Orders struct {
-	Events ask.Address // fires user events. Without it, agents do not learn of an order immediately.
+	Events ask.Address[messages.Event] // fires user events. Without it, agents do not learn of an order immediately.
 }
 
 // ErrUnknownNode is returned by Maintenance for a node that is not in the catalog.

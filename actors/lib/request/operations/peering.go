@@ -14,7 +14,7 @@ import (
 
 // Peering configures the operations on peerings. With the zero value, they fail.
 type Peering struct {
-	Actor   ask.Address // connects to other clusters while this server leads
+	Actor   ask.Address[messages.Peering] // connects to other clusters while this server leads
 	Streams *messages.Published[map[string]wire.PeerStream]
 }
 

@@ -19,7 +19,7 @@ var catalogProxies = &dispatch.Operation[wire.DCSpecificRequest, map[string][]st
 	Method: catalogProxiesMethod, Traits: endpoint.AnyServer, Needs: dispatch.Needs[wire.DCSpecificRequest](acl.OperatorWrite),
 	Run: func(ctx context.Context, a dispatch.Access, _ *wire.DCSpecificRequest, reply *map[string][]string) error {
 		mesh := dispatch.Feature[Mesh](a).Actor
-		if mesh.PID() == nil {
+		if !mesh.Exists() {
 			return nil
 		}
 		all, err := ask.Do(ctx, mesh, &messages.ListProxies{})

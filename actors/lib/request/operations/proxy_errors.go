@@ -15,7 +15,7 @@ import (
 
 // Mesh configures the operations on proxies. With the zero value, they fail.
 type Mesh struct {
-	Actor ask.Address // configures this agent's proxies, and keeps the errors that agents report
+	Actor ask.Address[messages.Mesh] // configures this agent's proxies, and keeps the errors that agents report
 }
 
 var errNoMesh = errors.New("the leader does not collect proxy errors: it needs connect.enabled, and ports.grpc_tls or ports.grpc")
@@ -26,7 +26,7 @@ var ReportProxyErrors = &dispatch.Operation[wire.ProxyErrorsRequest, struct{}]{
 	Needs: func(args *wire.ProxyErrorsRequest) acl.Right { return acl.NodeWrite(args.Agent) },
 	Run: func(ctx context.Context, a dispatch.Access, args *wire.ProxyErrorsRequest, _ *struct{}) error {
 		mesh := dispatch.Feature[Mesh](a).Actor
-		if mesh.PID() == nil {
+		if !mesh.Exists() {
 			return errNoMesh
 		}
 		_, err := ask.Do(ctx, mesh, &messages.RecordProxyErrors{Agent: args.Agent, Errors: args.Troubles})
@@ -40,7 +40,7 @@ var ProxyErrors = &dispatch.Operation[wire.DCSpecificRequest, wire.ProxyErrors]{
 	Needs:  dispatch.Needs[wire.DCSpecificRequest](acl.MeshRead),
 	Run: func(ctx context.Context, a dispatch.Access, _ *wire.DCSpecificRequest, reply *wire.ProxyErrors) error {
 		mesh := dispatch.Feature[Mesh](a).Actor
-		if mesh.PID() == nil {
+		if !mesh.Exists() {
 			return errNoMesh
 		}
 		all, err := ask.Do(ctx, mesh, &messages.ListProxyErrors{})

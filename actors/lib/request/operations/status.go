@@ -30,7 +30,7 @@ const (
 
 // Conditions configures the operations on the status. With the zero value, they fail.
 type Conditions struct {
-	Actor ask.Address // the status actor
+	Actor ask.Address[messages.Status] // the status actor
 
 	reports atomic.Int64 // waiting for the actor
 }

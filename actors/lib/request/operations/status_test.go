@@ -35,7 +35,7 @@ func statusClient(t *testing.T, names []string, changes ...func(*dispatch.Config
 		return true
 	})
 	cfg := dispatch.Config{
-		Datacenter: "dc1", Client: true, View: state.NewStore().View, Features: []any{&operations.Conditions{Actor: local.Address(sys)}},
+		Datacenter: "dc1", Client: true, View: state.NewStore().View, Features: []any{&operations.Conditions{Actor: local.Address[messages.Status](sys)}},
 		Routes: new(messages.Published[messages.Routes]), Status: new(messages.Published[messages.RaftStatus]),
 		Rights: func(acl.Caller) acl.Rights { return &acl.Unresolved{Err: wire.ErrACLNotFound} },
 	}
@@ -146,7 +146,7 @@ func TestStatusHidesPeeringsAndRoutes(t *testing.T) {
 		"": &acl.Unresolved{Err: wire.ErrACLNotFound},
 	} {
 		s, err := operations.Status(t.Context(), statusClient(t, nil, func(cfg *dispatch.Config) {
-			cfg.Client, cfg.Features = false, []any{&operations.Conditions{Actor: local.Address(sys)}}
+			cfg.Client, cfg.Features = false, []any{&operations.Conditions{Actor: local.Address[messages.Status](sys)}}
 			cfg.Status.Publish(&messages.RaftStatus{Replaying: func() bool { return true }})
 			cfg.Rights = func(acl.Caller) acl.Rights { return rights }
 		}), "")
@@ -190,7 +190,7 @@ func TestLeaderPollsForTheStatus(t *testing.T) {
 			return true
 		})
 		leader := statusClient(t, nil, func(cfg *dispatch.Config) {
-			cfg.Client, cfg.Rights, cfg.AutopilotActor = false, nil, autopilot.Address(sys)
+			cfg.Client, cfg.Rights, cfg.AutopilotActor = false, nil, autopilot.Address[messages.Autopilot](sys)
 			cfg.Status.Publish(&messages.RaftStatus{State: messages.Leader, LeaderAddr: "self"})
 		})
 		_, err := operations.Status(t.Context(), leader, "")

@@ -27,7 +27,7 @@ const (
 
 // Telemetry configures the operations on traffic figures. With the zero value, they fail.
 type Telemetry struct {
-	Actor ask.Address // keeps the figures while this server leads
+	Actor ask.Address[messages.Telemetry] // keeps the figures while this server leads
 
 	waiting atomic.Int64
 	proxies endpoint.ProxyCache
@@ -84,9 +84,9 @@ var Traffic = &dispatch.Operation[trafficrpc.Query, trafficrpc.Response]{
 
 // askTelemetry sends a request to the telemetry actor, unless too many are already waiting. It keeps waiting if the caller
 // disconnects, because the request still occupies the mailbox.
-func askTelemetry[R any](ctx context.Context, a dispatch.Access, request ask.Request[R]) (none R, err error) {
+func askTelemetry[R any](ctx context.Context, a dispatch.Access, request messages.Request[messages.Telemetry, R]) (none R, err error) {
 	t := dispatch.Feature[Telemetry](a)
-	if t.Actor.PID() == nil {
+	if !t.Actor.Exists() {
 		return none, errNoTraffic
 	}
 	defer t.waiting.Add(-1)
