@@ -8,6 +8,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 )
 
 // BenchmarkDispatchers measures a request to an actor with a guard, on the framework's
@@ -34,7 +35,7 @@ func BenchmarkDispatchers(b *testing.B) {
 	for name, dispatcher := range map[string]actor.Dispatcher{"framework": actor.NewDefaultDispatcher(300), "pinned": p} {
 		b.Run(name, func(b *testing.B) {
 			sys := actortest.System(b)
-			pid := sys.Root.Spawn(actor.PropsFromProducer(guarded(echoActor, zap.NewNop(), new(activity)), actor.WithDispatcher(dispatcher)))
+			pid := sys.Root.Spawn(mailbox.Props(guarded(echoActor, zap.NewNop(), new(activity)), actor.WithDispatcher(dispatcher)))
 			to := ask.At[any](sys, pid)
 			b.ReportAllocs()
 			for b.Loop() {

@@ -204,7 +204,7 @@ func (r *root) start(ctx actor.Context, i int) {
 	s.activity = cmp.Or(c.activity, new(activity))
 	s.activity.tracer = r.tracer
 	s.work = work.At(ctx.ActorSystem(), ctx.ActorSystem().NewLocalPID(path(c.name)))
-	props := actor.PropsFromProducer(guarded(forgetOnRestart(mailbox.Self(ctx), c), r.log.Named(c.name).With(logfield.Actor(c.name)), s.activity),
+	props := mailbox.Props(guarded(forgetOnRestart(mailbox.Self(ctx), c), r.log.Named(c.name).With(logfield.Actor(c.name)), s.activity),
 		actor.WithMailbox(deferMessages(func() actor.Mailbox {
 			return &rejectingMailbox{newMailbox(&s.counter), c.name, &s.rejecting}
 		})),

@@ -29,6 +29,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest/sequence"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/autopilot"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
@@ -353,14 +354,14 @@ func (h *machine) start() {
 		switch msg := ctx.Message().(type) {
 		case *actor.Started:
 			leader := ctx.Spawn(actor.PropsFromFunc(func(ctx actor.Context) { inst.actAsLeader(ctx.Message()) }))
-			inst.node = ask.At[messages.Raft](sim.sys, ctx.SpawnPrefix(actor.PropsFromProducer(raft.New(inst.raftConfig(ask.At[messages.LeaderActor](sim.sys, leader)))), "raft"))
+			inst.node = ask.At[messages.Raft](sim.sys, ctx.SpawnPrefix(mailbox.Props(raft.New(inst.raftConfig(ask.At[messages.LeaderActor](sim.sys, leader)))), "raft"))
 			close(inst.nodeSet)
 		case *messages.Ready:
 			ready <- struct{}{}
 		case *messages.StartFailed:
 			failed <- msg.Err
 		case *spawnAutopilot:
-			msg.done <- ask.At[messages.Autopilot](sim.sys, ctx.SpawnPrefix(actor.PropsFromProducer(autopilot.New(inst.autopilotConfig())), "autopilot"))
+			msg.done <- ask.At[messages.Autopilot](sim.sys, ctx.SpawnPrefix(mailbox.Props(autopilot.New(inst.autopilotConfig())), "autopilot"))
 		}
 	}), "host")
 	select {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/leave"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/actorkit/msgtrace"
 	"github.com/actor-consul/consul/actors/lib/actorkit/work"
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
@@ -103,7 +104,7 @@ func startTree(ctx context.Context, sys *actor.ActorSystem, children []child, op
 	r.tracer.SetActors(names)
 	ask.DeadLetters(sys) // this stays in place until the process ends, so that requests after the stop get an error, too
 	a := &Agent{sys: sys, done: make(chan struct{}), replacement: func(context.Context) string { return "" }}
-	props := actor.PropsFromProducer(func() actor.Actor { return r },
+	props := mailbox.Props(func() actor.Actor { return r },
 		actor.WithMailbox(func() actor.Mailbox { return newMailbox() }),
 		actor.WithGuardian(actor.NewOneForOneStrategy(0, 0, actor.DefaultDecider)))
 	pid, err := sys.Root.SpawnNamed(props, Name)

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -59,7 +60,7 @@ func (a *healthActor) syncRunners(ctx actor.Context, ids []string, resuming bool
 func (a *healthActor) spawn(ctx actor.Context, id string, run *wire.CheckType, together int) {
 	h := &handle{id: id, run: run}
 	// SpawnPrefix makes the name unique: a runner that is stopping may still have it.
-	h.pid = ctx.SpawnPrefix(actor.PropsFromProducer(a.cfg.Guard(a.produce(id, run, together))), url.PathEscape(id))
+	h.pid = ctx.SpawnPrefix(mailbox.Props(a.cfg.Guard(a.produce(id, run, together))), url.PathEscape(id))
 	h.backoff.started(time.Now())
 	a.runners[id], a.byPID[h.pid.Id] = h, h
 	if isLocalAlias(run, a.cfg.NodeName) {

@@ -25,6 +25,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -218,7 +219,7 @@ func (s *testServer) spawn() {
 	props := actor.PropsFromFunc(func(ctx actor.Context) {
 		switch msg := ctx.Message().(type) {
 		case *actor.Started:
-			pid, err := ctx.SpawnNamed(actor.PropsFromProducer(New(s.cfg)), Name)
+			pid, err := ctx.SpawnNamed(mailbox.Props(New(s.cfg)), Name)
 			if err != nil {
 				panic(err)
 			}

@@ -22,6 +22,7 @@ import (
 
 	builtin "github.com/actor-consul/consul/actors/connect/dataplane"
 	"github.com/actor-consul/consul/actors/connect/dataplane/traffic"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
@@ -203,7 +204,7 @@ func (w *teams) runSidecars(snapshots map[string]*proxy.Snapshot) (addresses []s
 	}
 	parent := w.system.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		if _, ok := ctx.Message().(*actor.Started); ok {
-			ctx.Spawn(actor.PropsFromProducer(builtin.New(cfg)))
+			ctx.Spawn(mailbox.Props(builtin.New(cfg)))
 		}
 	}))
 	ctx, cancel := context.WithTimeout(w.t.Context(), agenttest.Patience)

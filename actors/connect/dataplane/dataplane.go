@@ -190,7 +190,7 @@ func (a *dataplaneActor) run(ctx actor.Context, all map[string]proxy.WatchReques
 		if a.children[name] == nil {
 			a.log.Info("starting a proxy", zap.String("proxy", name))
 			a.starting[name] = true
-			a.children[name] = ctx.Spawn(actor.PropsFromProducer(a.cfg.Guard(func() actor.Actor { return newSidecar(&a.cfg, a.admin, a.memory, name, request) })))
+			a.children[name] = ctx.Spawn(mailbox.Props(a.cfg.Guard(func() actor.Actor { return newSidecar(&a.cfg, a.admin, a.memory, name, request) })))
 		}
 	}
 	a.reportConfigured()

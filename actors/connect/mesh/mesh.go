@@ -246,7 +246,7 @@ func (a *meshActor) subscribe(ctx actor.Context, msg *proxy.WatchProxy) {
 	}
 	if c == nil {
 		c = &child{key: key, subscribers: map[*proxy.WatchProxy]func() bool{}}
-		c.pid = ctx.SpawnPrefix(actor.PropsFromProducer(a.cfg.Guard(func() actor.Actor { return newProxyActor(&a.cfg, key) })), url.PathEscape(msg.ID))
+		c.pid = ctx.SpawnPrefix(mailbox.Props(a.cfg.Guard(func() actor.Actor { return newProxyActor(&a.cfg, key) })), url.PathEscape(msg.ID))
 		ctx.Watch(c.pid)
 		a.children[key], a.byPID[c.pid.Id] = c, c
 		a.sendRegistration(ctx, c)

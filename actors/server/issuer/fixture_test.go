@@ -25,6 +25,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
@@ -317,7 +318,7 @@ func (w *world) turnOn(m *machine) {
 	siblings := ask.At[any](w.sys, w.sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 		switch msg := ctx.Message().(type) {
 		case *actor.Started:
-			ctx.Spawn(actor.PropsFromProducer(credentials.New(w.agentConfig(powered, m, ask.At[any](w.sys, ctx.Self())))))
+			ctx.Spawn(mailbox.Props(credentials.New(w.agentConfig(powered, m, ask.At[any](w.sys, ctx.Self())))))
 		case *credentialrpc.ApplyCertificate:
 			msg.Answer(messages.Unit{})
 		case *credentialrpc.ApplyTokens:

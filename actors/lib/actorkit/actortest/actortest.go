@@ -16,6 +16,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/actorkit/work"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/secret"
@@ -71,7 +72,7 @@ func Parent[P any](t testing.TB, sys *actor.ActorSystem, produce actor.Producer,
 	props := actor.PropsFromFunc(func(ctx actor.Context) {
 		switch msg := ctx.Message().(type) {
 		case *actor.Started:
-			pid, err := ctx.SpawnNamed(actor.PropsFromProducer(produce, afterMessage), name)
+			pid, err := ctx.SpawnNamed(mailbox.Props(produce, afterMessage), name)
 			if err != nil {
 				panic(err)
 			}

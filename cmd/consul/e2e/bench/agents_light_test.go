@@ -18,6 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/agent/replica"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
@@ -214,7 +215,7 @@ func (a *lightAgent) call(ctx context.Context, address, method string, args wire
 func (a *lightAgent) startReplica(index uint64) {
 	given := &wire.ReplicaSnapshot{QueryMeta: wire.QueryMeta{Index: index}}
 	copied := &lightCopy{index: &a.copied}
-	child := actor.PropsFromProducer(replica.New(replica.Config{
+	child := mailbox.Props(replica.New(replica.Config{
 		Logger: zap.NewNop(), Contact: new(replica.Contact), Copy: copied,
 		CheckInterval: time.Hour, // the check sends nothing, and would only take CPU time from the servers
 		Snapshot: func(ctx context.Context, args *wire.ReplicaSnapshotRequest) (page *wire.ReplicaSnapshot, err error) {
