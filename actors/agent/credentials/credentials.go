@@ -76,7 +76,7 @@ type credentialsActor struct {
 	self   ask.Own
 	ctx    context.Context // ends with this instance
 	cancel context.CancelFunc
-	timer  *time.Timer
+	timer  mailbox.Timer
 
 	apply, save task
 	saving      *enroll.Credentials // of the latest save
@@ -118,23 +118,22 @@ func (a *credentialsActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
 		a.work = work.Of(ctx)
-		self := mailbox.Self(ctx)
-		a.self, a.timer = self, time.AfterFunc(0, func() { self.Tell(&pollDue{}) })
+		a.self = mailbox.Self(ctx)
+		a.timer.Set(ctx, 0, &pollDue{})
 		a.ctx, a.cancel = context.WithCancel(context.Background())
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *pollDue:
-		a.poll()
+		a.poll(ctx)
 	case *polled:
 		if msg.instance == a {
-			a.polled(msg.result)
+			a.polled(ctx, msg.result)
 		}
 	case *taskEnded:
-		a.taskEnded(msg)
+		a.taskEnded(ctx, msg)
 	case *tokenRead:
 		a.token, a.readingToken, a.tokenMissing = msg.token, false, msg.token == nil
 	case *actor.Stopping, *actor.Restarting:
 		if a.cancel != nil {
-			a.timer.Stop()
 			a.cancel()
 			a.saveRemaining()
 		}
@@ -143,11 +142,11 @@ func (a *credentialsActor) Receive(ctx actor.Context) {
 	}
 }
 
-func (a *credentialsActor) poll() {
+func (a *credentialsActor) poll(ctx actor.Context) {
 	c := a.cfg.Current.Load()
 	if c.Removed { // the removal is saved by now, unless the disk hangs
 		a.cfg.Leave.Tell(&messages.BeginLeave{Why: "removed from the cluster", Force: true})
-		a.timer.Reset(a.cfg.Interval())
+		a.timer.Set(ctx, a.cfg.Interval(), &pollDue{})
 		return
 	}
 	if a.polling {
@@ -178,7 +177,7 @@ func (a *credentialsActor) readToken() {
 	}()
 }
 
-func (a *credentialsActor) polled(r result) {
+func (a *credentialsActor) polled(ctx actor.Context, r result) {
 	a.polling, a.failure = false, r.err
 	delay := tick.Align(a.cfg.Interval())
 	if r.err != nil {
@@ -205,7 +204,7 @@ func (a *credentialsActor) polled(r result) {
 	} else if !r.renewing && !c.Removed {
 		delay = 0
 	}
-	a.timer.Reset(delay)
+	a.timer.Set(ctx, delay, &pollDue{})
 	a.cfg.Conditions.Set(Name, conditions(c, a.cfg.Agent.Names.Configured, a.failure, a.unsaved(), time.Now())...)
 }
 
@@ -279,7 +278,7 @@ func apply(ctx context.Context, cfg Config) error {
 }
 
 // taskEnded records a task's result. The next poll retries a failed task.
-func (a *credentialsActor) taskEnded(msg *taskEnded) {
+func (a *credentialsActor) taskEnded(ctx actor.Context, msg *taskEnded) {
 	t, c := msg.task, a.cfg.Current.Load()
 	if t == &a.apply { // a failed save has a specific cause
 		a.cfg.Conditions.Attempted(a.ctx, "install new credentials", msg.err)
@@ -295,7 +294,7 @@ func (a *credentialsActor) taskEnded(msg *taskEnded) {
 	}
 	a.joinServers()
 	if a.settled() && (c.Removed || c.Version != a.confirmed && a.failure == nil) {
-		a.timer.Reset(firstRetry)
+		a.timer.Set(ctx, firstRetry, &pollDue{})
 	}
 	a.cfg.Conditions.Set(Name, conditions(c, a.cfg.Agent.Names.Configured, a.failure, a.unsaved(), time.Now())...)
 }

@@ -57,16 +57,13 @@ type filesActor struct {
 	log     *zap.Logger
 	watched *watcher
 	tls     *messages.TLSConfig
-
-	timer *time.Timer // for the next look
 }
 
 var _ actor.Actor = (*filesActor)(nil)
 
-// Messages that the actor sends to itself. After a restart the next instance may receive those of the one before, and
-// ignores them: it has a timer of its own.
+// Messages that the actor sends to itself. After a restart the next instance may receive its predecessor's result, and ignores it.
 type (
-	lookDue struct{ instance *filesActor }
+	lookDue struct{}
 	looked  struct {
 		instance *filesActor
 		found    snapshot
@@ -78,31 +75,19 @@ type (
 func (a *filesActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		a.arm(ctx)
+		mailbox.After(ctx, interval, &lookDue{})
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.Reconfigure:
 		*a.tls = msg.TLS
 	case *lookDue:
-		if msg.instance == a {
-			a.look(ctx)
-		}
+		a.look(ctx)
 	case *looked:
 		if msg.instance == a {
 			a.looked(ctx, msg)
 		}
-	case *actor.Stopping, *actor.Restarting:
-		if a.timer != nil {
-			a.timer.Stop()
-		}
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
-}
-
-// arm sets the timer for the next look.
-func (a *filesActor) arm(ctx actor.Context) {
-	self := mailbox.Self(ctx)
-	a.timer = time.AfterFunc(interval, func() { self.Tell(&lookDue{a}) })
 }
 
 // look examines the files on a goroutine, because a network file system may not answer.
@@ -122,5 +107,5 @@ func (a *filesActor) looked(ctx actor.Context, msg *looked) {
 		a.log.Info("configuration files have changed", zap.Strings("files", changed))
 		a.cfg.Supervisor.Tell(&messages.Reload{})
 	}
-	a.arm(ctx)
+	mailbox.After(ctx, interval, &lookDue{})
 }

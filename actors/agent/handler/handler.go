@@ -93,7 +93,7 @@ type shared struct {
 type drain struct {
 	step      messages.StepID
 	requester ask.Address[messages.Leave]
-	timer     *time.Timer
+	timer     mailbox.Timer
 }
 
 // handlerActor has one run for each watch. All fields belong to the mailbox.
@@ -112,7 +112,7 @@ type run struct {
 	watch *messages.Watch
 	ctx   context.Context // ends when the watch is no longer wanted
 	stop  context.CancelFunc
-	timer *time.Timer // until the goroutine is started again; nil: it runs
+	timer mailbox.Timer // pending until the goroutine is started again
 
 	handlers  context.Context // ends when a running handler must be terminated
 	terminate context.CancelFunc
@@ -161,9 +161,7 @@ func (a *handlerActor) Receive(ctx actor.Context) {
 	case *runEnded:
 		a.ended(ctx, msg)
 	case *restartDue:
-		if msg.run.ctx.Err() == nil {
-			a.start(ctx, msg.run)
-		}
+		a.start(ctx, msg.run)
 	case *actor.Restarting:
 		if len(a.runs) == len(a.watches) {
 			a.restarted = slices.SortedFunc(slices.Values(a.runs), func(x, y *run) int { return cmp.Compare(x.position.Load(), y.position.Load()) })
@@ -184,8 +182,8 @@ func (a *handlerActor) beginDrain(ctx actor.Context, msg *messages.Drain) {
 	a.retire(a.runs)
 	a.runs, a.draining = nil, true
 	if a.drain == nil { // a restarted leave actor repeats the step
-		self := mailbox.Self(ctx)
-		a.drain = &drain{msg.Step, mailbox.Requester(ctx), time.AfterFunc(msg.Budget-drainMargin, func() { self.Tell(&drainTimeout{}) })}
+		a.drain = &drain{step: msg.Step, requester: mailbox.Requester(ctx)}
+		a.drain.timer.Set(ctx, msg.Budget-drainMargin, &drainTimeout{})
 	}
 	if len(a.retired) == 0 {
 		a.endDrain(ctx)
@@ -244,7 +242,7 @@ func (a *handlerActor) reconfigure(ctx actor.Context, watches []*messages.Watch)
 func (a *handlerActor) retire(runs []*run) {
 	for _, r := range runs {
 		r.stop()
-		if r.timer != nil {
+		if r.timer.Pending() {
 			r.timer.Stop()
 		} else {
 			a.retired = append(a.retired, r)
@@ -277,7 +275,7 @@ func (r *run) awaitReplaced(retired []*run) {
 
 // start starts the goroutine of a watch.
 func (a *handlerActor) start(ctx actor.Context, r *run) {
-	r.timer, r.done = nil, make(chan struct{})
+	r.done = make(chan struct{})
 	self, cfg, log, retired := mailbox.Self(ctx), a.cfg, a.log, slices.Clone(a.retired)
 	work.Of(ctx).Go("running a watch's handler", func() {
 		ended := &runEnded{run: r}
@@ -305,6 +303,5 @@ func (a *handlerActor) ended(ctx actor.Context, msg *runEnded) {
 	}
 	msg.run.named(a.log).Error("a watch stopped unexpectedly; restarting it", zap.String("type", fmt.Sprint(msg.run.watch.Query["type"])),
 		zap.Duration("in", restartDelay), zap.Error(msg.err))
-	self := mailbox.Self(ctx)
-	msg.run.timer = time.AfterFunc(restartDelay, func() { self.Tell(&restartDue{msg.run}) })
+	msg.run.timer.Set(ctx, restartDelay, &restartDue{msg.run})
 }

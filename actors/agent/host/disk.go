@@ -25,14 +25,13 @@ const (
 
 // diskWatch is the actor's state for those checks.
 type diskWatch struct {
-	timer    *time.Timer
 	pending  int // intervals that have begun since the last result
 	reported statusrpc.Condition
 }
 
 // Messages about the disk. An instance ignores its predecessor's messages.
 type (
-	diskDue  struct{ instance *hostActor }
+	diskDue  struct{}
 	diskRead struct {
 		instance *hostActor
 		disk     *disk
@@ -55,7 +54,7 @@ func (a *hostActor) checkDisk(ctx actor.Context) {
 		a.reportDisk(statusrpc.Condition{Cause: condition.DataDirUnusable, Detail: "the file system does not respond"})
 	}
 	a.disk.pending++
-	a.disk.timer = time.AfterFunc(tick.Align(diskInterval), func() { self.Tell(&diskDue{a}) })
+	mailbox.After(ctx, tick.Align(diskInterval), &diskDue{})
 }
 
 // checkDescriptors reports a condition if the process cannot open another file or connection.

@@ -62,8 +62,7 @@ type hostActor struct {
 	cfg     Config
 	log     *zap.Logger
 	latest  sample
-	timer   *time.Timer // for the next report
-	stopped bool
+	timer   mailbox.Timer // for the next report
 	disk    diskWatch
 	address *addressWatch
 }
@@ -91,23 +90,13 @@ func (a *hostActor) Receive(ctx actor.Context) {
 		}
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *diskDue:
-		if msg.instance == a {
-			a.checkDisk(ctx)
-		}
+		a.checkDisk(ctx)
 	case *diskRead:
 		a.diskRead(msg)
 	case *reportDue:
 		a.sample(ctx)
 	case *sampled:
 		a.report(ctx, msg)
-	case *actor.Stopping, *actor.Restarting:
-		a.stopped = true
-		if a.timer != nil {
-			a.timer.Stop()
-		}
-		if a.disk.timer != nil {
-			a.disk.timer.Stop()
-		}
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -124,9 +113,6 @@ func (a *hostActor) sample(ctx actor.Context) {
 }
 
 func (a *hostActor) report(ctx actor.Context, msg *sampled) {
-	if a.stopped {
-		return
-	}
 	if msg.err != nil {
 		a.log.Warn("some host metrics are unavailable", zap.Error(msg.err))
 	}
@@ -134,6 +120,5 @@ func (a *hostActor) report(ctx actor.Context, msg *sampled) {
 		g.Set(g.value)
 	}
 	a.latest = msg.sample
-	self := mailbox.Self(ctx)
-	a.timer = time.AfterFunc(tick.Align(interval), func() { self.Tell(&reportDue{}) })
+	a.timer.Set(ctx, tick.Align(interval), &reportDue{})
 }

@@ -110,18 +110,14 @@ func New(cfg Config) actor.Producer {
 
 // routerActor applies the rules in state.go. All fields belong to the mailbox.
 type routerActor struct {
-	cfg         Config
-	log         *zap.Logger
-	state       *state
-	rotateTimer *time.Timer
-
-	floodTimer *time.Timer
+	cfg   Config
+	log   *zap.Logger
+	state *state
 
 	self         ask.Own
 	ctx          context.Context // canceled when the actor stops
 	cancel       context.CancelFunc
 	prober       *prober
-	probeTimer   *time.Timer
 	members      int // in the LAN pool
 	certificates *tls.Config
 	reported     []statusrpc.Condition
@@ -170,7 +166,7 @@ func (a *routerActor) Receive(ctx actor.Context) {
 	case *messages.FindServer:
 		a.probe(a.prober.forRequest(msg))
 	case *probeDue:
-		a.probeTimer.Reset(tick.Align(retryInterval))
+		mailbox.After(ctx, tick.Align(retryInterval), &probeDue{})
 		a.probeDatacenters()
 		a.checkOutage()
 	case *probed:
@@ -182,11 +178,6 @@ func (a *routerActor) Receive(ctx actor.Context) {
 		a.arm(ctx)
 	case *actor.Stopping, *actor.Restarting:
 		a.cancel()
-		for _, t := range []*time.Timer{a.rotateTimer, a.floodTimer, a.probeTimer} {
-			if t != nil {
-				t.Stop()
-			}
-		}
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -195,7 +186,7 @@ func (a *routerActor) Receive(ctx actor.Context) {
 func (a *routerActor) start(ctx actor.Context) {
 	a.self = mailbox.Self(ctx)
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	a.probeTimer = time.AfterFunc(retryInterval, func() { a.self.Tell(&probeDue{}) })
+	mailbox.After(ctx, retryInterval, &probeDue{})
 	a.updateRoutes()
 	a.cfg.Routes.Publish(a.state.routes())
 	a.updateOutage()
@@ -238,8 +229,7 @@ func (a *routerActor) flood(ctx actor.Context) {
 	if addresses := lastKnownServers(lan); len(addresses) > 0 {
 		a.cfg.LANPool.Tell(&messages.JoinPool{Addresses: addresses, Automatic: true})
 	}
-	self := mailbox.Self(ctx)
-	a.floodTimer = time.AfterFunc(tick.Align(floodInterval), func() { self.Tell(&flood{}) })
+	mailbox.After(ctx, tick.Align(floodInterval), &flood{})
 }
 
 // rotate moves on to the next server. A client agent probes that server first.
@@ -253,6 +243,5 @@ func (a *routerActor) rotate() {
 }
 
 func (a *routerActor) arm(ctx actor.Context) {
-	self := mailbox.Self(ctx)
-	a.rotateTimer = time.AfterFunc(rebalanceInterval+rand.N(rebalanceInterval/4), func() { self.Tell(&rotateDue{}) })
+	mailbox.After(ctx, rebalanceInterval+rand.N(rebalanceInterval/4), &rotateDue{})
 }
