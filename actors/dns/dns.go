@@ -172,7 +172,6 @@ func (a *dnsActor) serveEnded(msg *serveEnded) {
 
 // close closes the sockets and all connections.
 func (a *dnsActor) close() {
-	a.retry.Stop()
 	if a.server != nil {
 		if a.cfg.Responder != nil {
 			a.cfg.Responder.Publish(nil)

@@ -173,7 +173,6 @@ func (a *httpActor) socketFailed(msg *socketFailed) {
 
 // close closes the sockets and all connections.
 func (a *httpActor) close(ctx actor.Context) {
-	a.retry.Stop()
 	if a.server == nil {
 		return
 	}

@@ -254,7 +254,6 @@ func (a *serverrpcActor) drain(ctx actor.Context, msg *messages.Drain) {
 }
 
 func (a *serverrpcActor) release() {
-	a.retry.Stop()
 	if a.srv != nil {
 		a.srv.close()
 	}

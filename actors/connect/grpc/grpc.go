@@ -160,7 +160,6 @@ func (a *grpcActor) Receive(ctx actor.Context) {
 	case *actor.Started:
 		a.start(ctx)
 	case *actor.Stopping, *actor.Restarting:
-		a.retry.Stop()
 		if a.server != nil {
 			a.server.close()
 		}

@@ -17,6 +17,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -79,16 +80,18 @@ func TestSchedule(t *testing.T) {
 		sys := actortest.System(t)
 		r, begun := Retry{Every: time.Minute}, time.Now()
 		tried := make(chan time.Duration, 3)
-		pid := sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
-			switch ctx.Message().(type) {
-			case *actor.Started:
-				r.Schedule(ctx, new(string))
-				r.Schedule(ctx, new(string))
-			case *string:
-				tried <- time.Since(begun)
-				r.Schedule(ctx, new(string))
-				r.Stop()
-			}
+		pid := sys.Root.Spawn(mailbox.Props(func() actor.Actor {
+			return actor.ReceiveFunc(func(ctx actor.Context) {
+				switch ctx.Message().(type) {
+				case *actor.Started:
+					r.Schedule(ctx, new(string))
+					r.Schedule(ctx, new(string))
+				case *string:
+					tried <- time.Since(begun)
+					r.Schedule(ctx, new(string))
+					r.Stop()
+				}
+			})
 		}))
 		time.Sleep(time.Hour)
 		if err := sys.Root.StopFuture(pid).Wait(); err != nil {

@@ -17,7 +17,7 @@ type Retry struct {
 	Max   int           // attempts after the first one
 
 	attempts int
-	timer    *time.Timer
+	timer    mailbox.Timer
 }
 
 // AfterRestart is the Retry of an actor that restarts: the system may take a moment to
@@ -49,15 +49,7 @@ func (r *Retry) allows(wasOurs bool, err error) bool {
 }
 
 // Schedule sends the actor a message after Every, with which it tries again.
-func (r *Retry) Schedule(ctx actor.Context, msg any) {
-	r.Stop()
-	self := mailbox.Self(ctx)
-	r.timer = time.AfterFunc(r.Every, func() { self.Tell(msg) })
-}
+func (r *Retry) Schedule(ctx actor.Context, msg any) { r.timer.Set(ctx, r.Every, msg) }
 
 // Stop cancels the next attempt.
-func (r *Retry) Stop() {
-	if r.timer != nil {
-		r.timer.Stop()
-	}
-}
+func (r *Retry) Stop() { r.timer.Stop() }
