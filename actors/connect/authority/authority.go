@@ -30,7 +30,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/util/backoff"
-	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -100,15 +99,15 @@ type leadership struct {
 	ctx     context.Context
 	manager *caManager
 
-	health    health
-	primary   primaryRoots
-	busy      bool // the manager is running a task
-	due       bool // the CA needs another check
-	queued    []*messages.ConfigureCA
-	stopTimer func()
-	failures  int       // consecutive
-	failing   time.Time // when the failures began
-	logged    string    // the last failure logged; empty after a success
+	health   health
+	primary  primaryRoots
+	busy     bool // the manager is running a task
+	due      bool // the CA needs another check
+	queued   []*messages.ConfigureCA
+	timer    mailbox.Timer
+	failures int       // consecutive
+	failing  time.Time // when the failures began
+	logged   string    // the last failure logged; empty after a success
 }
 
 // Messages that the actor sends to itself. Those from an earlier term are ignored.
@@ -153,7 +152,7 @@ func (a *authorityActor) Receive(ctx actor.Context) {
 	case *primaryRead:
 		msg.leadership.primary, msg.leadership.due = msg.primary, true
 	case *reconciled:
-		a.reconciled(msg)
+		a.reconciled(ctx, msg)
 	case *configured:
 		msg.leadership.busy, msg.leadership.due = false, true
 	case *actor.Stopping, *actor.Restarting:
@@ -165,7 +164,7 @@ func (a *authorityActor) Receive(ctx actor.Context) {
 }
 
 func (a *authorityActor) becomeLeader(term *leading.Term) {
-	l := &leadership{ctx: term.Context(), manager: newCAManager(a.cfg, a.log, term), stopTimer: func() {}}
+	l := &leadership{ctx: term.Context(), manager: newCAManager(a.cfg, a.log, term)}
 	a.leadership = l
 	term.Go(func(ctx context.Context) { watchRoots(ctx, a.cfg.View, func() { a.self.Tell(&checkDue{l}) }) })
 	if a.cfg.secondary() {
@@ -176,7 +175,7 @@ func (a *authorityActor) becomeLeader(term *leading.Term) {
 }
 
 func (a *authorityActor) becomeFollower() {
-	a.leadership.stopTimer()
+	a.leadership.timer.Stop()
 	for _, request := range a.leadership.queued {
 		request.Refuse(messages.ErrNotLeader)
 	}
@@ -260,7 +259,7 @@ func (a *authorityActor) work() {
 	}
 }
 
-func (a *authorityActor) reconciled(msg *reconciled) {
+func (a *authorityActor) reconciled(ctx actor.Context, msg *reconciled) {
 	l := msg.leadership
 	if l != a.leadership {
 		return
@@ -281,8 +280,7 @@ func (a *authorityActor) reconciled(msg *reconciled) {
 	}
 	a.publish(msg.err)
 	again := a.reportConditions(msg.again)
-	l.stopTimer()
-	l.stopTimer = wallclock.AfterFunc(again, delay, func() { a.self.Tell(&checkDue{l}) })
+	l.timer.SetDate(ctx, again, delay, &checkDue{l})
 }
 
 // logFailure logs a persistent failure, once per cause.

@@ -87,7 +87,7 @@ func New(cfg Config) actor.Producer {
 		log := cfg.Logger.Named("proxy")
 		return &dataplaneActor{
 			cfg: cfg, log: log, admin: &admin{log: log}, memory: newMemoryGuard(cfg.Memory),
-			children: map[string]*actor.PID{}, starting: map[string]bool{}, draining: map[*actor.PID]*time.Timer{},
+			children: map[string]*actor.PID{}, starting: map[string]bool{},
 		}
 	}
 }
@@ -98,10 +98,9 @@ type dataplaneActor struct {
 	log      *zap.Logger
 	stop     context.CancelFunc
 	admin    *admin
-	adminLn  net.Listener               // nil without an admin endpoint
-	children map[string]*actor.PID      // by proxy name
-	starting map[string]bool            // the children that have no configuration yet
-	draining map[*actor.PID]*time.Timer // the deregistered children
+	adminLn  net.Listener          // nil without an admin endpoint
+	children map[string]*actor.PID // by proxy name
+	starting map[string]bool       // the children that have no configuration yet
 	memory   *memoryGuard
 }
 
@@ -139,12 +138,8 @@ func (a *dataplaneActor) Receive(ctx actor.Context) {
 		delete(a.starting, msg.name)
 		a.reportConfigured()
 	case *drainEnded:
-		delete(a.draining, msg.child)
 		ctx.Stop(msg.child)
 	case *actor.Stopping, *actor.Restarting:
-		for _, timer := range a.draining {
-			timer.Stop()
-		}
 		if a.adminLn != nil {
 			_ = a.adminLn.Close()
 		}
@@ -171,7 +166,6 @@ func (a *dataplaneActor) startAdmin() (err error) {
 
 // run starts and stops proxies to match the wanted set.
 func (a *dataplaneActor) run(ctx actor.Context, all map[string]proxy.WatchRequest) {
-	self := mailbox.Self(ctx)
 	before := a.cfg.running.Load()
 	a.cfg.running.Publish(&all)
 	changed := before != nil && !maps.Equal(*before, all)
@@ -179,7 +173,7 @@ func (a *dataplaneActor) run(ctx actor.Context, all map[string]proxy.WatchReques
 		if _, ok := all[name]; !ok {
 			a.log.Info("stopping a proxy: it is no longer registered", zap.String("proxy", name), zap.Duration("upstreams_close_in", a.cfg.Drain))
 			ctx.Request(pid, &deregistered{})
-			a.draining[pid] = time.AfterFunc(a.cfg.Drain, func() { self.Tell(&drainEnded{pid}) })
+			mailbox.After(ctx, a.cfg.Drain, &drainEnded{pid})
 			delete(a.children, name)
 			delete(a.starting, name)
 		} else if changed {

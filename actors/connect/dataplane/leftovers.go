@@ -26,21 +26,13 @@ type sweepDue struct{}
 
 // leftovers tracks the table entries that the plan does not need.
 type leftovers struct {
-	timer     *time.Timer       // nil unless a sweep is scheduled
+	timer     mailbox.Timer     // for the next sweep
 	idleSince map[any]time.Time // by the entry's value
 }
 
 func (l *leftovers) schedule(ctx actor.Context) {
-	if l.timer == nil {
-		self := mailbox.Self(ctx)
-		l.timer = time.AfterFunc(sweepInterval, func() { self.Tell(&sweepDue{}) })
-	}
-}
-
-func (l *leftovers) stop() {
-	if l.timer != nil {
-		l.timer.Stop()
-		l.timer = nil
+	if !l.timer.Pending() {
+		l.timer.Set(ctx, sweepInterval, &sweepDue{})
 	}
 }
 

@@ -102,7 +102,7 @@ func (p *sidecar) Receive(ctx actor.Context) {
 	case *retryBind:
 		p.syncListeners(ctx)
 	case *sweepDue:
-		if p.leftovers.stop(); p.stats != nil && p.sweep(time.Now()) { // a restarted actor may not have a plan yet
+		if p.sweep(time.Now()) {
 			p.leftovers.schedule(ctx)
 		}
 	case *deregistered:
@@ -187,8 +187,6 @@ func (p *sidecar) leave() {
 
 // close closes the listeners.
 func (p *sidecar) close() {
-	p.retry.Stop()
-	p.leftovers.stop()
 	p.admin.proxies.CompareAndDelete(p.name, p)
 	for key := range p.listeners {
 		p.closeListener(key)

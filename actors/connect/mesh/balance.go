@@ -68,7 +68,7 @@ func (c *child) hasStream() bool {
 // updateShare handles a change in either number. If this server now has more than its share, it starts draining.
 func (a *meshActor) updateShare(ctx actor.Context) {
 	metric.XDSStreamsMax.Set(float64(a.balance.limit()))
-	if a.drain == nil && !a.stopping {
+	if !a.drain.Pending() {
 		a.drainAfter(ctx, settleTime)
 	}
 }
@@ -76,17 +76,12 @@ func (a *meshActor) updateShare(ctx actor.Context) {
 // drainAfter schedules the next drain step, if there are too many proxies.
 func (a *meshActor) drainAfter(ctx actor.Context, delay time.Duration) {
 	if a.balance.excess() > 0 {
-		self := mailbox.Self(ctx)
-		a.drain = time.AfterFunc(delay, func() { self.Tell(&drainNext{}) })
+		a.drain.Set(ctx, delay, &drainNext{})
 	}
 }
 
 // drainOne moves an arbitrary proxy to another server.
 func (a *meshActor) drainOne(ctx actor.Context) {
-	a.drain = nil
-	if a.stopping {
-		return
-	}
 	if a.balance.excess() > 0 {
 		for _, c := range a.children { // in random order
 			if c.counted {

@@ -141,7 +141,7 @@ type meshActor struct {
 	streams  int // open xDS streams
 	builtIn  int // streams of built-in proxies
 	balance  streamBalance
-	drain    *time.Timer // fires when the next proxy should move to another server; nil if none has to
+	drain    mailbox.Timer // fires when the next proxy should move to another server
 	ages     ageTracker
 	reporter reporter
 	reports  reports // from all agents, while this server is the leader
@@ -169,7 +169,7 @@ func (a *meshActor) Receive(ctx actor.Context) {
 	case *messages.ListProxyErrors:
 		msg.Answer(a.reports.list(time.Now()))
 	case *reportDue:
-		a.report(ctx, msg)
+		a.report(ctx)
 	case *reportSent:
 		a.reportSent(ctx, msg)
 	case *unsubscribe:
@@ -199,7 +199,7 @@ func (a *meshActor) trackAges(ctx actor.Context) {
 	case *proxiesLoaded:
 		a.addKnown(ctx, msg)
 	case *confirmDue:
-		a.checkAges(ctx, msg)
+		a.checkAges(ctx)
 	case *proxySeen:
 		a.recordSeen(msg)
 	case *proxyProbed:
@@ -222,11 +222,6 @@ func (a *meshActor) release() {
 	a.stopping = true // the framework now stops the children and sends Terminated for each
 	a.stop()
 	a.saveKnown()
-	for _, timer := range []*time.Timer{a.drain, a.reporter.timer, a.ages.timer} {
-		if timer != nil {
-			timer.Stop()
-		}
-	}
 }
 
 // subscribe attaches the requester to the proxy's child, starting one if necessary.

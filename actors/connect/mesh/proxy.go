@@ -37,26 +37,16 @@ type (
 	// update rebuilds the snapshot. It queues behind the results already in the mailbox, which batches them.
 	update struct{}
 	// watchTimedOut tells the actor to stop waiting for pending watches.
-	watchTimedOut struct{ timer *time.Timer }
+	watchTimedOut struct{}
 	// graceExpired reports that a watch's datacenter has been unreachable for watchTimeout.
-	graceExpired struct {
-		of    *activeWatch
-		timer *time.Timer
-	}
+	graceExpired struct{ of *activeWatch }
 )
 
 // activeWatch is a running watch on a dependency.
 type activeWatch struct {
 	dependency dependency
 	cancel     context.CancelFunc
-	grace      *time.Timer // runs while its datacenter is unreachable but not yet lost
-}
-
-func (w *activeWatch) endGrace() {
-	if w.grace != nil {
-		w.grace.Stop()
-		w.grace = nil
-	}
+	grace      mailbox.Timer // runs while its datacenter is unreachable but not yet lost
 }
 
 // proxyActor maintains one proxy's snapshot. All fields belong to the mailbox.
@@ -70,10 +60,10 @@ type proxyActor struct {
 	cancel      context.CancelFunc
 	watches     map[dependency]*activeWatch
 	results     *watchResults
-	latest      proxy.Update // the last update delivered
-	unbuilt     bool         // it repeats an earlier snapshot, because data for a new one is missing
-	due         bool         // an update message is in the mailbox
-	wait        *time.Timer  // runs for watchTimeout; nil unless a snapshot is held back
+	latest      proxy.Update  // the last update delivered
+	unbuilt     bool          // it repeats an earlier snapshot, because data for a new one is missing
+	due         bool          // an update message is in the mailbox
+	wait        mailbox.Timer // runs for watchTimeout while a snapshot is held back
 	subscribers map[*proxy.WatchProxy]bool
 }
 
@@ -121,17 +111,10 @@ func (a *proxyActor) Receive(ctx actor.Context) {
 		a.due = false
 		a.update(ctx)
 	case *watchTimedOut:
-		if a.wait == msg.timer {
-			a.stopWaiting()
-			a.results.timeOut()
-			a.update(ctx)
-		}
+		a.results.timeOut()
+		a.update(ctx)
 	case *actor.Stopping, *actor.Restarting:
 		a.cancel()
-		for _, w := range a.watches {
-			w.endGrace()
-		}
-		a.stopWaiting()
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -166,21 +149,19 @@ func (a *proxyActor) receiveResult(ctx actor.Context, msg *resultReceived) {
 // cause a failover.
 func (a *proxyActor) trackDatacenter(ctx actor.Context, w *activeWatch, err error) {
 	if _, ok := w.dependency.(instancesOf); !ok || !dispatch.DatacenterUnreachable(err) {
-		w.endGrace()
-	} else if w.grace == nil && !a.results.results[w.dependency].lost {
-		self, msg := mailbox.Self(ctx), &graceExpired{of: w}
-		msg.timer = time.AfterFunc(watchTimeout, func() { self.Tell(msg) })
-		w.grace = msg.timer
+		w.grace.Stop()
+	} else if !w.grace.Pending() && !a.results.results[w.dependency].lost {
+		w.grace.Set(ctx, watchTimeout, &graceExpired{w})
 	}
 }
 
 func (a *proxyActor) markLost(ctx actor.Context, msg *graceExpired) {
 	w := msg.of
-	if a.watches[w.dependency] != w || w.grace != msg.timer {
+	if a.watches[w.dependency] != w {
 		return
 	}
 	result := a.results.results[w.dependency]
-	w.grace, result.lost = nil, true
+	result.lost = true
 	a.results.results[w.dependency] = result
 	a.log.Warn("a datacenter is unreachable; the proxy keeps its last known instances, but prefers other failover targets",
 		zap.String("proxy", a.key.service), zap.String("dependency", dependencyName(w.dependency)), zap.Error(result.err))
@@ -195,7 +176,7 @@ func (a *proxyActor) undecided(next *proxy.Snapshot) bool {
 		return false
 	}
 	for dep, w := range a.watches {
-		if w.grace != nil && a.results.results[dep].value == nil {
+		if w.grace.Pending() && a.results.results[dep].value == nil {
 			return true
 		}
 	}
@@ -214,7 +195,7 @@ func (a *proxyActor) record(ctx actor.Context, dep dependency, next watchResult)
 	}
 	_, hadResult := a.results.results[dep]
 	a.results.results[dep] = next
-	if !hadResult && next.err == nil && a.wait != nil && a.results.pending() {
+	if !hadResult && next.err == nil && a.wait.Pending() && a.results.pending() {
 		return // the snapshot is held back for other watches, and is built when the last of them responds
 	}
 	if a.patchSnapshot(dep, next) {
@@ -228,7 +209,7 @@ func (a *proxyActor) record(ctx actor.Context, dep dependency, next watchResult)
 // patchSnapshot is the fast path for an intention change: it delivers the last snapshot with only that result replaced. It
 // returns false if a full rebuild is needed.
 func (a *proxyActor) patchSnapshot(dep dependency, next watchResult) bool {
-	if a.due || a.wait != nil || next.err != nil || a.latest.Err != nil || a.latest.Partial {
+	if a.due || a.wait.Pending() || next.err != nil || a.latest.Err != nil || a.latest.Partial {
 		return false
 	}
 	snap := withIntentions(a.latest.Snapshot, dep, next.value)
@@ -273,24 +254,14 @@ func (a *proxyActor) update(ctx actor.Context) {
 			next.Snapshot, next.Partial = a.latest.Snapshot, true
 		}
 	}
-	a.stopWaiting()
+	a.wait.Stop()
 	a.latest = next
 	a.deliver()
 }
 
 func (a *proxyActor) startWaiting(ctx actor.Context) {
-	if a.wait == nil {
-		self := mailbox.Self(ctx)
-		msg := &watchTimedOut{}
-		msg.timer = time.AfterFunc(watchTimeout, func() { self.Tell(msg) })
-		a.wait = msg.timer
-	}
-}
-
-func (a *proxyActor) stopWaiting() {
-	if a.wait != nil {
-		a.wait.Stop()
-		a.wait = nil
+	if !a.wait.Pending() {
+		a.wait.Set(ctx, watchTimeout, &watchTimedOut{})
 	}
 }
 

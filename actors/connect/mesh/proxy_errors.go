@@ -17,7 +17,7 @@ const reportBackoff = time.Minute
 // Messages that the actor sends to itself. Those from an earlier instance are ignored.
 type (
 	// reportDue tells the actor to check for proxy errors.
-	reportDue struct{ instance *meshActor }
+	reportDue struct{}
 	// reportSent carries the outcome of a report.
 	reportSent struct {
 		instance *meshActor
@@ -28,7 +28,7 @@ type (
 // reporter sends this agent's proxy errors to the leader, so that operators can see them from any agent. It sends nothing while
 // there are none, and has no timer while no proxy is connected.
 type reporter struct {
-	timer    *time.Timer // for the next check; nil if none is scheduled
+	timer    mailbox.Timer // for the next check
 	sending  bool
 	reported bool // the last report contained errors
 }
@@ -36,18 +36,14 @@ type reporter struct {
 // scheduleReport schedules a check for proxy errors, unless one is already scheduled.
 func (a *meshActor) scheduleReport(ctx actor.Context, delay time.Duration) {
 	r := &a.reporter
-	if r.timer == nil && !r.sending && !a.stopping && a.cfg.Report != nil && (a.streams+a.builtIn > 0 || r.reported) {
-		self := mailbox.Self(ctx)
-		r.timer = time.AfterFunc(delay, func() { self.Tell(&reportDue{a}) })
+	if !r.timer.Pending() && !r.sending && a.cfg.Report != nil && (a.streams+a.builtIn > 0 || r.reported) {
+		r.timer.Set(ctx, delay, &reportDue{})
 	}
 }
 
-func (a *meshActor) report(ctx actor.Context, msg *reportDue) {
-	if msg.instance != a {
-		return
-	}
+func (a *meshActor) report(ctx actor.Context) {
 	r, errs := &a.reporter, proxyErrorsOf(a.list())
-	if r.timer = nil; len(errs) == 0 && !r.reported {
+	if len(errs) == 0 && !r.reported {
 		a.scheduleReport(ctx, reportInterval)
 		return
 	}

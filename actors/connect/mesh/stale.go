@@ -30,8 +30,8 @@ const (
 )
 
 type (
-	// confirmDue tells the actor to check the age of each proxy's configuration. One from an earlier instance is ignored.
-	confirmDue struct{ instance *meshActor }
+	// confirmDue tells the actor to check the age of each proxy's configuration.
+	confirmDue struct{}
 	// confirm asks a child whether its proxy has the current configuration. It responds with proxySeen if the proxy has any.
 	confirm   struct{}
 	proxySeen struct {
@@ -50,7 +50,7 @@ type (
 // ageTracker holds the age of each proxy's configuration.
 type ageTracker struct {
 	known          knownProxies
-	timer          *time.Timer // nil while there is no proxy
+	timer          mailbox.Timer // not pending while there is no proxy
 	probed, outage time.Time
 	reported       []statusrpc.Condition
 	unsaved        bool
@@ -58,16 +58,12 @@ type ageTracker struct {
 }
 
 func (a *meshActor) scheduleConfirm(ctx actor.Context) {
-	if t := &a.ages; t.timer == nil && !a.stopping && len(a.children)+len(t.known) > 0 {
-		self := mailbox.Self(ctx)
-		t.timer = time.AfterFunc(confirmInterval, func() { self.Tell(&confirmDue{a}) })
+	if t := &a.ages; !t.timer.Pending() && len(a.children)+len(t.known) > 0 {
+		t.timer.Set(ctx, confirmInterval, &confirmDue{})
 	}
 }
 
-func (a *meshActor) checkAges(ctx actor.Context, msg *confirmDue) {
-	if msg.instance != a {
-		return
-	}
+func (a *meshActor) checkAges(ctx actor.Context) {
 	t, now := &a.ages, time.Now()
 	for _, c := range a.children {
 		ctx.Request(c.pid, &confirm{})
@@ -93,7 +89,6 @@ func (a *meshActor) checkAges(ctx actor.Context, msg *confirmDue) {
 		a.cfg.Conditions.Set("proxies", found...)
 	}
 	a.saveKnown()
-	t.timer = nil
 	a.scheduleConfirm(ctx)
 }
 

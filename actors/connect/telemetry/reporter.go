@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/util/backoff"
 	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
@@ -28,7 +29,7 @@ const (
 
 // Messages that the actor sends to itself. Those from an earlier instance are ignored.
 type (
-	reportDue  struct{ instance *telemetryActor }
+	reportDue  struct{}
 	reportSent struct {
 		instance *telemetryActor
 		receipt  trafficrpc.Receipt
@@ -39,7 +40,7 @@ type (
 // reporter sends the buffer to the leader, one report at a time. It has no timer while there is nothing to send.
 type reporter struct {
 	buffer    *buffer
-	timer     *time.Timer // nil if no report is scheduled
+	timer     mailbox.Timer
 	sending   bool
 	began     time.Time // when the latest report was sent
 	notBefore time.Time
@@ -57,17 +58,14 @@ func (a *telemetryActor) record(msg *messages.RecordTraffic) {
 }
 
 func (a *telemetryActor) scheduleReport() {
-	if r, self := &a.reporter, a.self; r.timer == nil && !r.sending && r.buffer.pending() {
-		r.timer = time.AfterFunc(max(time.Until(r.notBefore), gatherDelay), func() { self.Tell(&reportDue{a}) })
+	if r := &a.reporter; !r.timer.Pending() && !r.sending && r.buffer.pending() {
+		r.timer.Set(a.owner, max(time.Until(r.notBefore), gatherDelay), &reportDue{})
 	}
 }
 
-func (a *telemetryActor) report(msg *reportDue) {
-	if msg.instance != a {
-		return
-	}
+func (a *telemetryActor) report() {
 	r := &a.reporter
-	r.timer, r.began = nil, time.Now()
+	r.began = time.Now()
 	next := r.buffer.next(r.began)
 	if next == nil {
 		return

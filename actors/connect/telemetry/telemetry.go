@@ -68,34 +68,35 @@ type telemetryActor struct {
 	log      *zap.Logger
 	warnings throttle.Lines[string]
 	self     ask.Own
+	owner    mailbox.Owner
 	until    context.Context // canceled when the actor stops
 	stop     context.CancelFunc
 
 	reporter reporter
 
 	terms   leading.Tracker
-	store   *store      // nil unless this server leads
-	storeID uint64      // random, and never 0
-	upkeep  *time.Timer // for the store's next upkeepDue
+	store   *store        // nil unless this server leads
+	storeID uint64        // random, and never 0
+	upkeep  mailbox.Timer // for the store's next upkeepDue
 }
 
 var _ actor.Actor = (*telemetryActor)(nil)
 
-// upkeepDue tells the actor to expire old figures. It is ignored if the store has been replaced.
-type upkeepDue struct{ store *store }
+// upkeepDue tells the actor to expire old figures.
+type upkeepDue struct{}
 
 // Receive implements actor.Actor.
 func (a *telemetryActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		a.self = mailbox.Self(ctx)
+		a.self, a.owner = mailbox.Self(ctx), ctx
 		a.until, a.stop = context.WithCancel(context.Background())
 		a.terms.Sync()
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.RecordTraffic:
 		a.record(msg)
 	case *reportDue:
-		a.report(msg)
+		a.report()
 	case *reportSent:
 		a.reportSent(msg)
 	case *messages.LeadershipChanged, *messages.NewLeader:
@@ -107,15 +108,10 @@ func (a *telemetryActor) Receive(ctx actor.Context) {
 			msg.Answer(a.store.snapshot(&msg.Query, time.Now()))
 		}
 	case *upkeepDue:
-		if msg.store == a.store {
-			a.maintain()
-		}
+		a.maintain()
 	case *actor.Stopping, *actor.Restarting:
 		a.stop()
 		a.terms.Stop()
-		if a.reporter.timer != nil {
-			a.reporter.timer.Stop()
-		}
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -154,8 +150,8 @@ func (a *telemetryActor) storeReport(msg *trafficrpc.StoreReport) {
 
 // maintain expires old figures, updates the gauges and schedules the next run.
 func (a *telemetryActor) maintain() {
-	s, self := a.store, a.self
-	a.upkeep = time.AfterFunc(tickLength, func() { self.Tell(&upkeepDue{s}) })
+	s := a.store
+	a.upkeep.Set(a.owner, tickLength, &upkeepDue{})
 	if evicted := s.maintain(time.Now()); evicted > 0 {
 		metric.TrafficDropped.With("leader").Add(evicted)
 	}
