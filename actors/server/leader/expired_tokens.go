@@ -17,7 +17,7 @@ const maxExpired = 256
 
 // Messages that the actor sends to itself.
 type (
-	expireTokens  struct{ leadership *leadership }
+	expireTokens  struct{}
 	tokensExpired struct {
 		leadership *leadership
 		err        error
@@ -40,11 +40,8 @@ func ExpiredTokens(view *state.View, now time.Time, primary bool) (accessors []s
 
 // expireTokens deletes the tokens that have expired. Nobody can use them any more, so the time does
 // not matter much.
-func (a *leaderActor) expireTokens(l *leadership) {
-	if l != a.leadership {
-		return
-	}
-	now := time.Now()
+func (a *leaderActor) expireTokens() {
+	l, now := a.leadership, time.Now()
 	accessors, next := a.cfg.ExpiredTokens(now)
 	if len(accessors) == 0 {
 		// A token that is created meanwhile lives for at least MinTokenTTL.
@@ -52,7 +49,7 @@ func (a *leaderActor) expireTokens(l *leadership) {
 		if !next.IsZero() {
 			wait = min(wait, next.Sub(now)+time.Millisecond)
 		}
-		a.armTokens(wait)
+		l.tokenTimer.Set(a.owner, wait, &expireTokens{})
 		return
 	}
 	a.log.Info("deleting expired ACL tokens", zap.Int("amount", len(accessors)))
@@ -67,16 +64,11 @@ func (a *leaderActor) tokensExpired(msg *tokensExpired) {
 	switch {
 	case msg.leadership != a.leadership:
 	case msg.err == nil:
-		a.expireTokens(msg.leadership)
+		a.expireTokens()
 	default:
 		if !errors.Is(msg.err, context.Canceled) {
 			a.log.Warn("could not delete expired ACL tokens; retrying", zap.Error(msg.err))
 		}
-		a.armTokens(retryInterval)
+		a.leadership.tokenTimer.Set(a.owner, retryInterval, &expireTokens{})
 	}
-}
-
-func (a *leaderActor) armTokens(wait time.Duration) {
-	l := a.leadership
-	l.tokenTimer = time.AfterFunc(wait, func() { a.self.Tell(&expireTokens{l}) })
 }

@@ -161,14 +161,15 @@ type leaderActor struct {
 	log        *zap.Logger
 	reconciler reconciler
 	self       ask.Own
+	owner      mailbox.Owner
 	terms      leading.Tracker
 
 	leadership    *leadership                // nil while this server does not lead
 	servers       map[string]messages.Server // alive servers by name and datacenter
 	nameConflicts map[string]string          // members whose name another member has in the catalog, to that member's name
 	pending       bool                       // reconcile again when the running writes are done
-	timer         *time.Timer
-	reports       *time.Timer // nil before the first report
+	timer         mailbox.Timer
+	reports       mailbox.Timer
 }
 
 // leadership is the state of one period in which this server leads.
@@ -186,11 +187,11 @@ type leadership struct {
 	renames    renames
 	failedAt   failureTimes
 	tombstones tombstoneAges
-	retryTimer *time.Timer // nil before the first failure to establish leadership
-	sweepTimer *time.Timer // nil before the first sweep
-	tokenTimer *time.Timer // nil before the first search for expired tokens has found none
-	entries    bool        // watchEntries was called
-	expiring   bool        // expired tokens are being deleted, now and whenever there are some
+	retryTimer mailbox.Timer // for the next attempt to establish leadership
+	sweepTimer mailbox.Timer
+	tokenTimer mailbox.Timer
+	entries    bool // sweep and watchEntries were called
+	expiring   bool // expired tokens are being deleted, now and whenever there are some
 }
 
 // Messages that the actor sends to itself.
@@ -205,7 +206,7 @@ type (
 		disputed   []string // see confirmFailures
 		err        error
 	}
-	establishDue struct{ leadership *leadership }
+	establishDue struct{}
 	reconcileDue struct{}
 )
 
@@ -225,19 +226,17 @@ func (a *leaderActor) Receive(ctx actor.Context) {
 	case *established:
 		a.established(msg)
 	case *establishDue:
-		if msg.leadership == a.leadership {
-			a.establish()
-		}
+		a.establish()
 	case *written:
 		a.written(msg)
 	case *reconcileDue:
 		a.reconcile()
 	case *sweep:
-		a.sweep(msg.leadership)
+		a.sweep()
 	case *reaped:
 		a.reaped(msg)
 	case *expireTokens:
-		a.expireTokens(msg.leadership)
+		a.expireTokens()
 	case *tokensExpired:
 		a.tokensExpired(msg)
 	case *report:
@@ -246,7 +245,6 @@ func (a *leaderActor) Receive(ctx actor.Context) {
 		a.armReport()
 	case *actor.Stopping, *actor.Restarting:
 		a.terms.Stop()
-		a.disarmReport()
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -255,7 +253,7 @@ func (a *leaderActor) Receive(ctx actor.Context) {
 // started resumes leadership after a restart of the actor: raft reports a change of
 // leadership only once.
 func (a *leaderActor) started(ctx actor.Context) {
-	a.self = mailbox.Self(ctx)
+	a.self, a.owner = mailbox.Self(ctx), ctx
 	for _, pool := range []*messages.Published[messages.PoolView]{a.cfg.WAN, a.cfg.LAN} {
 		if pool != nil && pool.Load() != nil {
 			a.logServers(pool.Load().Members)
@@ -333,7 +331,7 @@ func (a *leaderActor) retryEstablish() {
 		return
 	}
 	l.failures++
-	l.retryTimer = time.AfterFunc(backoff.Delay(l.failures, firstEstablishRetry, retryInterval), func() { a.self.Tell(&establishDue{l}) })
+	l.retryTimer.Set(a.owner, backoff.Delay(l.failures, firstEstablishRetry, retryInterval), &establishDue{})
 }
 
 // stateRestored starts leadership again after a snapshot was restored: the new state may
@@ -350,11 +348,10 @@ func (a *leaderActor) stateRestored() {
 }
 
 func (a *leaderActor) becomeFollower() {
-	for _, timer := range []*time.Timer{a.timer, a.leadership.retryTimer, a.leadership.sweepTimer, a.leadership.tokenTimer} {
-		if timer != nil {
-			timer.Stop()
-		}
-	}
+	a.timer.Stop()
+	a.leadership.retryTimer.Stop()
+	a.leadership.sweepTimer.Stop()
+	a.leadership.tokenTimer.Stop()
 	a.leadership, a.pending = nil, false
 }
 
@@ -382,11 +379,9 @@ func (a *leaderActor) established(msg *established) {
 	if a.cfg.View != nil {
 		go fillDefaultPorts(a.leadership.Term, a.cfg, a.log)
 	}
-	if a.leadership.sweepTimer == nil {
-		a.sweep(a.leadership)
-	}
 	if !a.leadership.entries {
 		a.leadership.entries = true
+		a.sweep()
 		a.watchEntries()
 		if a.cfg.Maintain != nil {
 			go endMaintenance(a.leadership.Context(), a.cfg, a.log)
@@ -394,7 +389,7 @@ func (a *leaderActor) established(msg *established) {
 	}
 	if !a.leadership.expiring && a.cfg.ExpiredTokens != nil {
 		a.leadership.expiring = true
-		a.expireTokens(a.leadership)
+		a.expireTokens()
 	}
 }
 

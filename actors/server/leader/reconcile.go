@@ -149,9 +149,4 @@ func (a *leaderActor) written(msg *written) {
 }
 
 // arm sets the timer for the next full reconciliation.
-func (a *leaderActor) arm(d time.Duration) {
-	if a.timer != nil {
-		a.timer.Stop()
-	}
-	a.timer = time.AfterFunc(d, func() { a.self.Tell(&reconcileDue{}) })
-}
+func (a *leaderActor) arm(d time.Duration) { a.timer.Set(a.owner, d, &reconcileDue{}) }

@@ -27,13 +27,4 @@ func (a *leaderActor) report() {
 	}()
 }
 
-func (a *leaderActor) armReport() {
-	a.disarmReport()
-	a.reports = time.AfterFunc(tick.Align(reportInterval), func() { a.self.Tell(&report{}) })
-}
-
-func (a *leaderActor) disarmReport() {
-	if a.reports != nil {
-		a.reports.Stop()
-	}
-}
+func (a *leaderActor) armReport() { a.reports.Set(a.owner, tick.Align(reportInterval), &report{}) }

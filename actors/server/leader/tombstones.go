@@ -14,7 +14,7 @@ import (
 
 // Messages that the actor sends to itself.
 type (
-	sweep  struct{ leadership *leadership }
+	sweep  struct{}
 	reaped struct {
 		leadership *leadership
 		upTo       uint64
@@ -24,11 +24,8 @@ type (
 
 // sweep observes the tombstones of the key-value store and reaps those that are old
 // enough.
-func (a *leaderActor) sweep(l *leadership) {
-	if l != a.leadership {
-		return
-	}
-	now := time.Now()
+func (a *leaderActor) sweep() {
+	l, now := a.leadership, time.Now()
 	l.tombstones.observe(a.cfg.Catalog().NewestTombstone(), now)
 	upTo := l.tombstones.reapable(now)
 	if upTo == 0 {
@@ -52,8 +49,7 @@ func (a *leaderActor) reaped(msg *reaped) {
 }
 
 func (a *leaderActor) armSweep() {
-	l := a.leadership
-	l.sweepTimer = time.AfterFunc(tombstoneGranularity, func() { a.self.Tell(&sweep{l}) })
+	a.leadership.sweepTimer.Set(a.owner, tombstoneGranularity, &sweep{})
 }
 
 // reap proposes the removal of all tombstones up to an index. It runs on its own

@@ -86,9 +86,10 @@ type sessionActor struct {
 	cfg        Config
 	log        *zap.Logger
 	self       ask.Own
+	owner      mailbox.Owner
 	terms      leading.Tracker
 	leadership *leadership // nil while this server does not lead
-	timer      *time.Timer
+	timer      mailbox.Timer
 }
 
 // leadership is the state of one period in which this server leads.
@@ -101,7 +102,7 @@ type leadership struct {
 // Messages that the actor sends to itself. It ignores those of an earlier leadership.
 type (
 	sessionsChanged struct{ leadership *leadership } // a session was created or has ended
-	leaseDue        struct{ leadership *leadership } // the first deadline has passed
+	leaseDue        struct{}                         // the first deadline has passed
 	destroyed       struct {
 		leadership *leadership
 		ids        []string
@@ -113,7 +114,7 @@ type (
 func (a *sessionActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		a.self = mailbox.Self(ctx)
+		a.self, a.owner = mailbox.Self(ctx), ctx
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 		a.terms.Sync()
 	case *messages.LeadershipChanged:
@@ -124,7 +125,7 @@ func (a *sessionActor) Receive(ctx actor.Context) {
 	case *sessionsChanged:
 		a.sessionsChanged(msg)
 	case *leaseDue:
-		a.expire(msg.leadership)
+		a.expire()
 	case *destroyed:
 		a.destroyed(msg)
 	case *actor.Stopping, *actor.Restarting:
@@ -145,9 +146,7 @@ func (a *sessionActor) becomeLeader(term *leading.Term) {
 }
 
 func (a *sessionActor) becomeFollower() {
-	if a.timer != nil {
-		a.timer.Stop()
-	}
+	a.timer.Stop()
 	a.leadership = nil
 	metric.SessionsActive.Set(0)
 }
@@ -173,8 +172,9 @@ func (a *sessionActor) sessionsChanged(msg *sessionsChanged) {
 }
 
 // expire ends the sessions whose deadline has passed, on a goroutine.
-func (a *sessionActor) expire(l *leadership) {
-	if l != a.leadership || l.busy {
+func (a *sessionActor) expire() {
+	l := a.leadership
+	if l.busy {
 		return
 	}
 	ids := l.leases.expire(time.Now(), batchSize)
@@ -205,18 +205,13 @@ func (a *sessionActor) destroyed(msg *destroyed) {
 	if len(failures) > 0 && !errors.Is(failures[0], messages.ErrNotLeader) {
 		a.log.Warn("could not invalidate expired sessions; retrying", zap.Int("sessions", len(failures)), zap.Error(failures[0]))
 	}
-	a.expire(a.leadership)
+	a.expire()
 }
 
 // arm sets the timer to the next deadline.
 func (a *sessionActor) arm() {
-	if a.timer != nil {
-		a.timer.Stop()
+	a.timer.Stop()
+	if at, ok := a.leadership.leases.next(); ok && !a.leadership.busy {
+		a.timer.Set(a.owner, time.Until(at), &leaseDue{})
 	}
-	at, ok := a.leadership.leases.next()
-	if !ok || a.leadership.busy {
-		return
-	}
-	l := a.leadership
-	a.timer = time.AfterFunc(time.Until(at), func() { a.self.Tell(&leaseDue{l}) })
 }
