@@ -125,24 +125,23 @@ type healthActor struct {
 	cfg Config
 	log *zap.Logger
 
-	self            *actor.PID
-	runners         map[string]*handle   // by ID of the check
-	localAliases    map[string][]*handle // aliases of this agent's services or node, by the target's ID
-	byPID           map[string]*handle   // by ID of the PID; includes runners that are stopping
-	criticalSince   criticalTimes        // shared with the next instance of this actor
-	deregisterTimer *time.Timer
-	restarting      bool // it is starting the runners that its predecessor had
-	stopping        bool // start no runner any more: nothing would stop it
+	owner         mailbox.Owner
+	runners       map[string]*handle   // by ID of the check
+	localAliases  map[string][]*handle // aliases of this agent's services or node, by the target's ID
+	byPID         map[string]*handle   // by ID of the PID; includes runners that are stopping
+	criticalSince criticalTimes        // shared with the next instance of this actor
+	restarting    bool                 // it is starting the runners that its predecessor had
+	stopping      bool                 // start no runner any more: nothing would stop it
 }
 
 // A handle is what the parent knows about a runner.
 type handle struct {
-	id       string
-	run      *wire.CheckType
-	pid      *actor.PID
-	backoff  restartBackoff
-	failed   bool // it has failed and waits for its restart
-	failures int  // in total: tells an outdated restartDue from the current one
+	id      string
+	run     *wire.CheckType
+	pid     *actor.PID
+	backoff restartBackoff
+	failed  bool // it has failed and waits for its restart
+	restart mailbox.Timer
 
 	lastPass time.Time // see messages.GetLastPasses; zero unless the latest result passed
 }
@@ -172,11 +171,8 @@ type probed struct {
 
 // Messages that the actor sends to itself.
 type (
-	deregisterDue struct{ instance *healthActor }
-	restartDue    struct {
-		runner   *handle
-		failures int
-	}
+	deregisterDue struct{}
+	restartDue    struct{ runner *handle }
 )
 
 var (
@@ -223,13 +219,13 @@ func (a *healthActor) Receive(ctx actor.Context) {
 			ctx.Request(h.pid, msg)
 		}
 	case *deregisterDue:
-		a.deregisterOverdue(ctx, msg)
+		a.deregisterOverdue(ctx)
 	case *restartDue:
-		a.restart(ctx, msg)
+		a.restart(ctx, msg.runner)
 	case *actor.Terminated:
 		delete(a.byPID, msg.Who.Id)
 	case *actor.Stopping, *actor.Restarting:
-		a.release()
+		a.stopping = true
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -237,9 +233,9 @@ func (a *healthActor) Receive(ctx actor.Context) {
 
 // started starts the runners. Deadlines of TTL checks continue where they were.
 func (a *healthActor) started(ctx actor.Context) {
-	a.self = ctx.Self()
+	a.owner = ctx
 	a.syncAll(ctx, true)
-	a.scheduleDeregister(ctx)
+	mailbox.After(ctx, deregisterInterval, &deregisterDue{})
 	ctx.Request(ctx.Parent(), &messages.Ready{})
 }
 
@@ -254,13 +250,6 @@ func handledWhileStopping(msg any) bool {
 		msg.Refuse(messages.ErrUnavailable)
 	}
 	return false
-}
-
-func (a *healthActor) release() {
-	a.stopping = true
-	if a.deregisterTimer != nil {
-		a.deregisterTimer.Stop()
-	}
 }
 
 // view returns the services and checks of this agent.
@@ -333,18 +322,8 @@ func (a *healthActor) reportCheck(ctx actor.Context, msg *messages.ReportCheck) 
 	ctx.Request(h.pid, msg)
 }
 
-// scheduleDeregister sets the timer for the next search for services that have been
-// critical for too long.
-func (a *healthActor) scheduleDeregister(ctx actor.Context) {
-	self := mailbox.Self(ctx)
-	a.deregisterTimer = time.AfterFunc(deregisterInterval, func() { self.Tell(&deregisterDue{a}) })
-}
-
 // deregisterOverdue deregisters the services that have been critical for too long.
-func (a *healthActor) deregisterOverdue(ctx actor.Context, msg *deregisterDue) {
-	if msg.instance != a {
-		return
-	}
+func (a *healthActor) deregisterOverdue(ctx actor.Context) {
 	view := a.view()
 	for _, r := range overdueServices(view, a.criticalSince, time.Now()) {
 		a.log.Info("deregistering a service that has been critical for longer than its check allows",
@@ -352,5 +331,5 @@ func (a *healthActor) deregisterOverdue(ctx actor.Context, msg *deregisterDue) {
 			logfield.ServiceName(view.Checks[r.check].ServiceName))
 		go deregister(a.cfg.Local, r.service, r.check, a.log)
 	}
-	a.scheduleDeregister(ctx)
+	mailbox.After(ctx, deregisterInterval, &deregisterDue{})
 }

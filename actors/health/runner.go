@@ -18,48 +18,24 @@ type runner struct {
 	id  string
 	run *wire.CheckType
 
-	timer  *runnerTimer // nil: not set
-	logged string       // the failing status that was logged last; empty while the check passes
+	timer  mailbox.Timer
+	logged string // the failing status that was logged last; empty while the check passes
 
 	serviceLog *zap.Logger // cached by logger, because each result is logged
 	service    [2]string   // its ID and name
 }
-
-// A runnerTimer is one setting of a runner's timer. A timer may fire while it is being
-// stopped; timerFired then refers to a runnerTimer that is no longer set.
-type runnerTimer struct{ timer *time.Timer }
 
 // Messages that runners get from their parent and from themselves.
 type (
 	registered     struct{} // the check was registered, for the first time or again without a change
 	reevaluate     struct{} // the status of another check has changed
 	resendDeadline struct{} // local may have missed the deadline
-	timerFired     struct{ timer *runnerTimer }
+	timerFired     struct{}
 )
 
 // setTimer has the runner receive timerFired after wait.
 func (r *runner) setTimer(ctx actor.Context, wait time.Duration) {
-	r.stopTimer()
-	self, t := mailbox.Self(ctx), &runnerTimer{}
-	r.timer = t
-	t.timer = time.AfterFunc(wait, func() { self.Tell(&timerFired{t}) })
-}
-
-func (r *runner) stopTimer() {
-	if r.timer != nil {
-		r.timer.timer.Stop()
-	}
-	r.timer = nil
-}
-
-// fired reports whether the message is from the timer that is set, and clears the
-// timer.
-func (r *runner) fired(msg *timerFired) bool {
-	if msg.timer != r.timer {
-		return false
-	}
-	r.timer = nil
-	return true
+	r.timer.Set(ctx, wait, &timerFired{})
 }
 
 // logger also adds the check's service, which a registration can change while the runner continues.

@@ -47,11 +47,9 @@ func (a *aliasActor) Receive(ctx actor.Context) {
 			a.evaluate(ctx)
 		}
 	case *timerFired:
-		switch {
-		case !a.fired(msg):
-		case a.problem != nil:
+		if a.problem != nil {
 			a.reportChange(result{wire.HealthCritical, fmt.Sprintf("Failure checking aliased node or service: %s", a.problem)})
-		default:
+		} else {
 			a.refreshGrants(ctx)
 			a.evaluate(ctx)
 		}
@@ -65,7 +63,6 @@ func (a *aliasActor) Receive(ctx actor.Context) {
 			a.nodeChanged(ctx, msg)
 		}
 	case *actor.Stopping, *actor.Restarting:
-		a.stopTimer()
 		if a.cancel != nil {
 			a.cancel()
 		}
@@ -116,7 +113,7 @@ func (a *aliasActor) nodeChanged(ctx actor.Context, msg *nodeChanged) {
 		a.problem = msg.err
 		return
 	}
-	a.stopTimer()
+	a.timer.Stop()
 	a.problem = nil
 	a.reportChange(nodeAliasResult(a.run, msg.node))
 }

@@ -41,15 +41,12 @@ func (a *probeActor) Receive(ctx actor.Context) {
 	case *actor.Started:
 		a.setTimer(ctx, a.schedule.first(rand.Float64()))
 	case *timerFired:
-		if a.fired(msg) {
-			a.startProbe(ctx)
-		}
+		a.startProbe(ctx)
 	case *probeDone:
 		if msg.instance == a {
 			a.probeDone(ctx, msg)
 		}
 	case *actor.Stopping, *actor.Restarting:
-		a.stopTimer()
 		if a.cancel != nil {
 			a.cancel()
 		}

@@ -28,7 +28,7 @@ func (a *ttlActor) Receive(ctx actor.Context) {
 	case *registered:
 		a.restartDeadline(ctx)
 	case *messages.ExtendTTL:
-		if a.timer != nil {
+		if a.timer.Pending() {
 			a.restartDeadline(ctx)
 		}
 	case *resendDeadline:
@@ -36,11 +36,7 @@ func (a *ttlActor) Receive(ctx actor.Context) {
 	case *messages.ReportCheck:
 		a.handleReport(ctx, msg)
 	case *timerFired:
-		if a.fired(msg) {
-			a.expire()
-		}
-	case *actor.Stopping, *actor.Restarting:
-		a.stopTimer()
+		a.expire()
 	case *reevaluate:
 	default:
 		mailbox.Unhandled(a.log, msg)
@@ -73,7 +69,7 @@ func (a *ttlActor) restartDeadline(ctx actor.Context) {
 // resendDeadline sends local what it has missed: that the TTL has expired, or when it
 // will expire.
 func (a *ttlActor) resendDeadline() {
-	switch expired := a.timer == nil; {
+	switch expired := !a.timer.Pending(); {
 	case expired && a.current().status != wire.HealthCritical:
 		a.expire()
 	case !expired && !viewOf(a.cfg).Expires[a.id].Equal(a.deadline):

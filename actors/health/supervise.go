@@ -79,6 +79,7 @@ func (a *healthActor) stop(ctx actor.Context, id string) {
 		delete(a.localAliases, target)
 	}
 	if h.failed {
+		h.restart.Stop()
 		ctx.Stop(h.pid)
 		return
 	}
@@ -115,29 +116,23 @@ func (a *healthActor) produce(id string, run *wire.CheckType, together int) acto
 // when a runner has panicked. The check is critical until its runner is restarted. A
 // TTL check is the exception: its last report counts until the deadline. Other checks
 // are not affected.
-func (a *healthActor) HandleFailure(sys *actor.ActorSystem, sup actor.Supervisor, who *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
+func (a *healthActor) HandleFailure(_ *actor.ActorSystem, sup actor.Supervisor, who *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
 	h := a.byPID[who.Id]
 	if h == nil || a.runners[h.id] != h {
 		sup.StopChildren(who) // its check is deregistered
 		return
 	}
 	h.failed = true
-	h.failures++
 	wait := h.backoff.failed(time.Now(), rand.Float64())
 	a.log.Error("a check runner failed; restarting it", zap.String("check", h.id), zap.Any("reason", reason), zap.Duration("restart_in", wait))
 	if h.run.TTL == 0 {
 		sendResult(a.cfg.Local, h.id, result{wire.HealthCritical, fmt.Sprintf("The check failed with an internal error: %v", reason)})
 	}
-	root, self, due := sys.Root, a.self, &restartDue{h, h.failures}
-	time.AfterFunc(wait, func() { root.Send(self, due) })
+	h.restart.Set(a.owner, wait, &restartDue{h})
 }
 
 // restart restarts a runner that has failed.
-func (a *healthActor) restart(ctx actor.Context, msg *restartDue) {
-	h := msg.runner
-	if a.runners[h.id] != h || h.failures != msg.failures {
-		return
-	}
+func (a *healthActor) restart(ctx actor.Context, h *handle) {
 	if sup, ok := ctx.(actor.Supervisor); ok {
 		h.failed = false
 		h.backoff.started(time.Now())
