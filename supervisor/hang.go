@@ -59,14 +59,11 @@ type (
 
 func (r *root) scheduleSample(ctx actor.Context) {
 	wait := tick.Align(sampleInterval)
-	r.setTimer(ctx, wait, &sampleDue{time.Now().Add(wait)})
+	r.timer.Set(ctx, wait, &sampleDue{time.Now().Add(wait)})
 }
 
 // sample looks for hung actors while the agent runs. Starting and stopping have their own timeouts.
 func (r *root) sample(ctx actor.Context, due *sampleDue) {
-	if r.lifecycle.phase != running {
-		return
-	}
 	r.scheduleSample(ctx)
 	now := time.Now()
 	excused := now.Sub(due.at) > maxSampleDelay || r.server != nil && r.server.restoring()

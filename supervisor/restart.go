@@ -50,7 +50,7 @@ func (r *root) requestRestart(ctx actor.Context, msg *messages.RestartActor) {
 	}
 	r.log.Info(fmt.Sprintf("restarting the actor %s at an operator's request", msg.Name), logfield.Actor(msg.Name), zap.String("by", msg.By))
 	r.states[i].restart = restartRequest{waiting: msg, begun: true}
-	r.scheduleRestart(ctx.ActorSystem(), i, 0)
+	r.scheduleRestart(ctx, i, 0)
 }
 
 // restartFailed keeps the agent running if a child cannot start after a requested restart, as when its port was taken meanwhile.
@@ -62,7 +62,7 @@ func (r *root) restartFailed(ctx actor.Context, i int, err error) {
 		s.restart.waiting.Refuse(fmt.Errorf("it has stopped, but cannot start again; the agent retries every %v: %w", retryInterval, err))
 		s.restart.waiting = nil
 	}
-	r.scheduleRestart(ctx.ActorSystem(), i, retryInterval)
+	r.scheduleRestart(ctx, i, retryInterval)
 }
 
 // mayRestart returns why the child with an index must not restart now. The index is negative for the root.

@@ -14,7 +14,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/leave"
-	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/actorkit/msgtrace"
@@ -70,7 +69,7 @@ type root struct {
 	indexByPID map[string]int
 	err        error // why the agent ends; nil if it was told to
 	leaving    *messages.LeaveStarted
-	timer      *time.Timer
+	timer      mailbox.Timer // one is enough: one child starts or stops at a time, and samples are taken only in between
 	startedAt  time.Time
 	stopOrder  []string // the children that have stopped
 	ran        bool     // the start has succeeded
@@ -91,7 +90,8 @@ type childState struct {
 	hung      *hungActor  // nil while the actor makes progress
 	rejecting atomic.Bool // read by the actor's rejectingMailbox
 
-	restart restartRequest
+	restart      restartRequest
+	restartTimer mailbox.Timer
 }
 
 // unfinished describes the child's background work, or returns "" if it has none.
@@ -106,7 +106,7 @@ type result struct {
 // The messages that the root sends to itself, or that Agent sends.
 type (
 	stopAgent    struct{ err error }
-	restartDue   struct{ i, restarts int }
+	restartDue   struct{ i int }
 	startTimeout struct { // the child should be ready, or have advanced
 		i     int
 		doing string // what it was doing when it last advanced; empty: it never has
@@ -216,7 +216,7 @@ func (r *root) start(ctx actor.Context, i int) {
 		return
 	}
 	s.pid = pid
-	r.setTimer(ctx, startBudget, &startTimeout{i: i})
+	r.timer.Set(ctx, startBudget, &startTimeout{i: i})
 }
 
 func (r *root) ready(ctx actor.Context) {
@@ -244,7 +244,7 @@ func (r *root) startAdvanced(ctx actor.Context, msg *messages.StartAdvanced) {
 	if !ok || r.lifecycle.phase != starting || i != r.lifecycle.current {
 		return
 	}
-	r.setTimer(ctx, startBudget, &startTimeout{i, msg.Doing})
+	r.timer.Set(ctx, startBudget, &startTimeout{i, msg.Doing})
 	r.report(Event{Kind: Advanced, Actor: r.children[i].name, Took: time.Since(r.states[i].status.startedAt), Doing: msg.Doing})
 }
 
@@ -262,9 +262,6 @@ func (r *root) startFailed(ctx actor.Context, msg *messages.StartFailed) {
 }
 
 func (r *root) startOverdue(ctx actor.Context, msg *startTimeout) {
-	if r.lifecycle.phase != starting || msg.i != r.lifecycle.current {
-		return
-	}
 	name := r.children[msg.i].name
 	if msg.doing != "" {
 		r.stopAll(ctx, fmt.Errorf("%s made no progress for %v while starting: %s", name, startBudget, msg.doing))
@@ -295,7 +292,7 @@ func (r *root) stop(ctx actor.Context, i int) {
 	if s.hung != nil {
 		budget = hungStopBudget
 	}
-	r.setTimer(ctx, budget, &stopTimeout{i})
+	r.timer.Set(ctx, budget, &stopTimeout{i})
 	if !s.terminated {
 		ctx.Stop(s.pid)
 	}
@@ -352,13 +349,10 @@ func (r *root) childStopped(ctx actor.Context, i int) {
 
 // stopOverdue abandons a child, unless it may be waiting for a slow disk. A hung disk looks the same, but delays the stop only once.
 func (r *root) stopOverdue(ctx actor.Context, i int) {
-	if r.lifecycle.phase != stopping || i != r.lifecycle.current || !r.lifecycle.started[i] {
-		return
-	}
 	s := &r.states[i]
 	took := time.Since(s.stoppingSince)
 	if took < slowStopBudget && s.unfinished() != "" && s.hung == nil && !r.lifecycle.hasAbandoned() {
-		r.setTimer(ctx, slowStopBudget-took, &stopTimeout{i})
+		r.timer.Set(ctx, slowStopBudget-took, &stopTimeout{i})
 		return
 	}
 	r.report(Event{Kind: Overdue, Actor: r.children[i].name, Took: took, Doing: s.unfinished()})
@@ -368,7 +362,7 @@ func (r *root) stopOverdue(ctx actor.Context, i int) {
 // finish reports the result. The root stops itself only if all children have stopped,
 // because a stop waits for the children.
 func (r *root) finish(ctx actor.Context) {
-	r.stopTimer()
+	r.timer.Stop()
 	res := result{err: r.err}
 	for _, i := range r.lifecycle.unstopped() {
 		name := r.children[i].name
@@ -397,7 +391,7 @@ var errStopped = errors.New("stopped while starting")
 
 // HandleFailure implements actor.SupervisorStrategy. It runs on the goroutine of the root
 // when a child has panicked.
-func (r *root) HandleFailure(sys *actor.ActorSystem, sup actor.Supervisor, pid *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
+func (r *root) HandleFailure(_ *actor.ActorSystem, sup actor.Supervisor, pid *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
 	i, ok := r.indexByPID[pid.Id]
 	if !ok {
 		sup.StopChildren(pid)
@@ -421,21 +415,20 @@ func (r *root) HandleFailure(sys *actor.ActorSystem, sup actor.Supervisor, pid *
 	}
 	metric.ActorRestarted.With(c.name).Add(1)
 	r.report(Event{Kind: Restarting, Actor: c.name, Took: wait})
-	r.scheduleRestart(sys, i, wait)
+	r.scheduleRestart(sup.(actor.Context), i, wait)
 }
 
 // scheduleRestart restarts a child after a crash, a request or a failed start. It replaces a restart that is not yet due.
-func (r *root) scheduleRestart(sys *actor.ActorSystem, i int, wait time.Duration) {
+func (r *root) scheduleRestart(ctx actor.Context, i int, wait time.Duration) {
 	s := &r.states[i]
 	s.status.state = messages.ActorRestarting
 	s.status.restarts++
-	self, due := ask.At[any](sys, r.self(sys)), &restartDue{i, s.status.restarts}
-	time.AfterFunc(wait, func() { self.Tell(due) })
+	s.restartTimer.Set(ctx, wait, &restartDue{i})
 }
 
 func (r *root) restart(ctx actor.Context, due *restartDue) {
 	s := &r.states[due.i]
-	if r.lifecycle.phase == stopping || s.status.state != messages.ActorRestarting || s.status.restarts != due.restarts {
+	if r.lifecycle.phase == stopping || s.status.state != messages.ActorRestarting {
 		return
 	}
 	if sup, ok := ctx.(actor.Supervisor); ok {
@@ -453,25 +446,9 @@ func (r *root) sender(ctx actor.Context) (i int, ok bool) {
 	return i, ok
 }
 
-func (r *root) self(sys *actor.ActorSystem) *actor.PID { return sys.NewLocalPID(Name) }
-
 func (r *root) report(e Event) {
 	e.log(r.log)
 	if r.trace != nil {
 		r.trace(e)
-	}
-}
-
-// setTimer sets the only timer. One is enough, because only one child is started or
-// stopped at a time, and samples are taken only in between.
-func (r *root) setTimer(ctx actor.Context, d time.Duration, msg any) {
-	r.stopTimer()
-	self := mailbox.Self(ctx)
-	r.timer = time.AfterFunc(d, func() { self.Tell(msg) })
-}
-
-func (r *root) stopTimer() {
-	if r.timer != nil {
-		r.timer.Stop()
 	}
 }
