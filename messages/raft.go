@@ -399,10 +399,10 @@ func (*NewLeader) raftEvent()         {}
 // behind. The new state may lack what this agent and its members have written. It is
 // published before this message is sent.
 //
-// On a client agent, the replica sends this message when the servers no longer have
+// On a client agent, catalog sends this message when the servers no longer have
 // all the changes that it lacks, and it copies the whole catalog again.
 //
-// From:  raft, replica
+// From:  raft, catalog
 // Reply: none
 type StateRestored struct {
 	ToLeader

@@ -2,7 +2,7 @@
 // them in order. It is the only package that knows all actors.
 //
 // This is the tree, in start order. The agent stops in the opposite order, after the leave
-// plan (plan.go). Only a client agent has replica. It has no catalog, serverrpc, gossip-wan,
+// plan (plan.go). A client agent has the second catalog, and no serverrpc, gossip-wan,
 // raft, leader, session, autopilot and replication. An agent has authority, federation,
 // peering, inherit, mesh, telemetry, audit, issuer, credentials, job and files only if their features
 // are on. TestActorLists compares this list with the code.
@@ -28,7 +28,7 @@
 //	inherit     the servers' ACL and intention defaults, on a client agent
 //	health      health checks, with one child for each
 //	coordinate  network coordinates
-//	replica     a client agent's copy of the catalog
+//	catalog     a client agent's copy of the catalog
 //	mesh        proxy configuration, with one child for each proxy
 //	telemetry   the mesh's traffic figures
 //	status      the conditions behind consul status

@@ -12,7 +12,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"github.com/actor-consul/consul/actors/agent/replica"
+	"github.com/actor-consul/consul/actors/catalog"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/toprpc"
 )
@@ -66,7 +66,7 @@ func TestConfirmedHealthEqualsLeader(t *testing.T) {
 }
 
 func (c *healthComparison) makeHoldable(tree []child) {
-	node := &tree[slices.IndexFunc(tree, func(c child) bool { return c.name == replica.Name })]
+	node := &tree[slices.IndexFunc(tree, func(c child) bool { return c.name == catalog.Name })]
 	produce := node.produce
 	node.produce = func() actor.Actor {
 		inner := produce()

@@ -35,6 +35,7 @@ type child struct {
 	served     func() int64 // see messages.ActorInfo; optional
 	activity   *activity    // only for an actor that shares it with its children
 
+	omit        bool // the agent's role uses another row of the tree with this name
 	reconfigure bool // gets a Reconfigure when the configuration has changed
 }
 

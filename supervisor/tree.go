@@ -27,11 +27,11 @@ import (
 	"github.com/actor-consul/consul/actors/agent/job"
 	"github.com/actor-consul/consul/actors/agent/local"
 	"github.com/actor-consul/consul/actors/agent/logs"
-	"github.com/actor-consul/consul/actors/agent/replica"
 	"github.com/actor-consul/consul/actors/agent/router"
 	"github.com/actor-consul/consul/actors/agent/status"
 	"github.com/actor-consul/consul/actors/agent/tokens"
 	"github.com/actor-consul/consul/actors/catalog"
+	"github.com/actor-consul/consul/actors/catalog/replica"
 	"github.com/actor-consul/consul/actors/connect/authority"
 	"github.com/actor-consul/consul/actors/connect/federation"
 	"github.com/actor-consul/consul/actors/connect/grpc"
@@ -311,7 +311,7 @@ func (b *builder) logger(name string) *zap.Logger { return b.cfg.Logger.With(log
 // has reports whether the tree of this agent has the actor.
 func (b *builder) has(name string) bool {
 	switch name {
-	case catalog.Name, serverrpc.Name, raft.Name, leader.Name, session.Name, autopilot.Name, replication.Name:
+	case serverrpc.Name, raft.Name, leader.Name, session.Name, autopilot.Name, replication.Name:
 		return b.cfg.Server
 	case authority.Name, federation.Name:
 		return b.cfg.Server && b.cfg.Connect.Enabled
@@ -321,8 +321,6 @@ func (b *builder) has(name string) bool {
 		return b.cfg.Secure != nil && b.cfg.Server
 	case inherit.Name:
 		return b.cfg.Inherited.NeedsServers()
-	case replica.Name:
-		return !b.cfg.Server
 	case wanName:
 		return b.cfg.Server && b.cfg.WAN.Bind.IsValid()
 	case grpc.Name:
@@ -354,7 +352,7 @@ func (b *builder) has(name string) bool {
 func (b *builder) tree() []child {
 	all := []child{
 		{name: logs.Name, purpose: logs.Purpose, policy: oneForOne, build: b.logs},
-		{name: catalog.Name, purpose: catalog.Purpose, policy: noRestart, build: b.catalog, served: b.appliedEntries},
+		{name: catalog.Name, purpose: catalog.Purpose, policy: noRestart, build: b.catalog, served: b.appliedEntries, omit: !b.cfg.Server},
 		{name: certs.Name, purpose: certs.Purpose, policy: oneForOne, build: b.certs},
 		{name: tokens.Name, purpose: tokens.Purpose, policy: oneForOne, build: b.agentTokens},
 		{name: serverrpc.Name, purpose: serverrpc.Purpose, policy: oneForOne, build: b.serverRPC, served: b.served.serverRPC.Load},
@@ -374,7 +372,7 @@ func (b *builder) tree() []child {
 		{name: inherit.Name, purpose: inherit.Purpose, policy: oneForOne, build: b.inherit},
 		{name: health.Name, purpose: health.Purpose, policy: oneForOne, build: b.health, activity: &b.healthActivity},
 		{name: coordinate.Name, purpose: coordinate.Purpose, policy: oneForOne, build: b.coordinates},
-		{name: replica.Name, purpose: replica.Purpose, policy: oneForOne, build: b.replica},
+		{name: catalog.Name, purpose: catalog.ReplicaPurpose, policy: oneForOne, build: b.replica, served: b.appliedEntries, omit: b.cfg.Server},
 		{name: mesh.Name, purpose: mesh.Purpose, policy: oneForOne, build: b.mesh, activity: &b.meshActivity},
 		{name: telemetry.Name, purpose: telemetry.Purpose, policy: oneForOne, build: b.telemetry},
 		{name: status.Name, purpose: status.Purpose, policy: oneForOne, build: b.status},
@@ -394,7 +392,7 @@ func (b *builder) tree() []child {
 	var present []child
 	receivers := b.everyActor(Name)
 	for _, c := range all {
-		if b.has(c.name) {
+		if b.has(c.name) && !c.omit {
 			c.reconfigure = slices.ContainsFunc(receivers, func(r ask.Receiver) bool { return r.Handles(&messages.Reconfigure{}) && r.Name() == c.name })
 			c.produce = c.build()
 			present = append(present, c)

@@ -11,8 +11,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
-	"github.com/actor-consul/consul/actors/agent/replica"
 	"github.com/actor-consul/consul/actors/catalog"
+	"github.com/actor-consul/consul/actors/catalog/replica"
 	"github.com/actor-consul/consul/actors/connect/grpc"
 	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
@@ -202,8 +202,8 @@ func (b *builder) maxRequest() int {
 
 func (b *builder) replica() actor.Producer {
 	return replica.New(replica.Config{
-		Conditions: b.reporter(replica.Name),
-		Logger:     b.logger(replica.Name),
+		Conditions: b.reporter(catalog.Name),
+		Logger:     b.logger(catalog.Name),
 		Snapshot: func(ctx context.Context, args *wire.ReplicaSnapshotRequest) (*wire.ReplicaSnapshot, error) {
 			page := new(wire.ReplicaSnapshot)
 			return page, dispatch.Read(ctx, b.replicaAccess(args.Partial, args.Token), endpoint.ReplicaSnapshot, args, page)
@@ -216,7 +216,7 @@ func (b *builder) replica() actor.Producer {
 		Copy:    catalog.NewReplica(b.fsm),
 		Contact: &b.replicaContact,
 		Hold:    b.cfg.Queries.Hold,
-		Local:   b.address(toLocal, replica.Name),
+		Local:   b.address(toLocal, catalog.Name),
 	})
 }
 

@@ -10,8 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/agent/local"
-	"github.com/actor-consul/consul/actors/agent/replica"
 	"github.com/actor-consul/consul/actors/agent/tokens"
+	"github.com/actor-consul/consul/actors/catalog"
+	"github.com/actor-consul/consul/actors/catalog/replica"
 	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/lib/request/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
@@ -286,7 +287,7 @@ func (b *builder) replicaCaller() acl.Caller {
 	if b.tokens.Load().Has(messages.TokenForDNS) && endpoint.MayCopyCatalog(b.dnsAccess().Rights()) {
 		return acl.Token(b.dnsToken())
 	}
-	return acl.Agent(replica.Name)
+	return acl.Agent(catalog.Name)
 }
 
 // dnsRights returns what DNS clients may read, until the agent gets another token for them.

@@ -63,7 +63,7 @@ func TestActorLists(t *testing.T) {
 		for _, b := range []*builder{server, client} {
 			var built []string
 			for _, c := range b.tree() {
-				built, all[c.name] = append(built, c.name+": "+c.purpose), true
+				built, all[c.purpose] = append(built, c.name+": "+c.purpose), true
 			}
 			if shown := slices.DeleteFunc(slices.Clone(listed), func(l string) bool { return !slices.Contains(built, l) }); !slices.Equal(shown, built) {
 				t.Errorf("%s must list, in this order:\n%s", file, strings.Join(built, "\n"))
@@ -119,7 +119,7 @@ func TestClientHasNoServerParts(t *testing.T) {
 	p := newTestBuilder(t)
 	p.cfg.Server = false
 	for _, c := range p.tree() {
-		if slices.Contains([]string{"catalog", "raft", "leader", "serverrpc", wanName}, c.name) {
+		if slices.Contains([]string{"raft", "leader", "serverrpc", wanName}, c.name) {
 			t.Errorf("a client has %s", c.name)
 		}
 	}

@@ -33,8 +33,11 @@ import (
 // Name is the name the actor is spawned under.
 const Name = "catalog"
 
-// Purpose describes the actor to operators.
-const Purpose = "the replicated state"
+// Purpose and ReplicaPurpose describe the actor to operators, on a server and on a client agent.
+const (
+	Purpose        = "the replicated state"
+	ReplicaPurpose = "a client agent's copy of the catalog"
+)
 
 // Config is what the actor needs from the rest of the agent.
 type Config struct {

@@ -84,16 +84,15 @@ func messageCases(s *ast.TypeSwitchStmt) (names []string) {
 
 // TestActorsKeepTheirAddressesTyped forbids the unchecked uses of an address. The supervisor creates all addresses.
 func TestActorsKeepTheirAddressesTyped(t *testing.T) {
-	unchecked := regexp.MustCompile(`^ask\.At$|\.PID$|\.Unchecked$`)
+	unchecked := regexp.MustCompile(`^ask\.At\[|\.Unchecked\[|\.PID$`)
 	eachFile(t, func(path string, f *ast.File) {
 		if strings.HasSuffix(path, "_test.go") || !strings.HasPrefix(path, "actors/") || strings.HasPrefix(path, "actors/lib/actorkit/") {
 			return
 		}
 		for n := range ast.Preorder(f) {
-			if s, ok := n.(*ast.SelectorExpr); ok {
-				use := types.ExprString(s)
-				if unchecked.MatchString(use) && use != "actor.PID" && use != "self.Unchecked" {
-					t.Errorf("%s uses %s, which bypasses the receiver's protocol: use Tell or ask.Do", path, use)
+			if call, ok := n.(*ast.CallExpr); ok {
+				if use := types.ExprString(call.Fun); unchecked.MatchString(use) && !strings.HasPrefix(use, "self.") {
+					t.Errorf("%s calls %s, which bypasses the receiver's protocol: use Tell or ask.Do", path, use)
 				}
 			}
 		}

@@ -2,7 +2,7 @@
 // keeps the catalog in sync with them (anti-entropy).
 //
 //	http, health ──RegisterService, SetCheckStatus──▶ local ──register, deregister──▶ the catalog
-//	raft, replica ─NewLeader, StateRestored───────▶        ◀──services and checks of this node──
+//	raft, catalog ─NewLeader, StateRestored───────▶        ◀──services and checks of this node──
 //	gossip       ──PoolRejoined───────────────────▶
 //	leave        ──Withdraw───────────────────────▶        ──RegistrationsChanged──▶ health
 //	event        ──ReadOrders─────────────────────▶        ──PrepareLeaf────▶ certs

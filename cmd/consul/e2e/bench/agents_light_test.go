@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/serf/coordinate"
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/agent/replica"
+	"github.com/actor-consul/consul/actors/catalog/replica"
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"

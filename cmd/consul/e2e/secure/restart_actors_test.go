@@ -43,7 +43,7 @@ func TestRestartEveryActor(t *testing.T) {
 	}
 	for _, m := range slices.Repeat([]*machine{app.machine, follower, leader}, rounds) {
 		for _, actor := range m.actors() {
-			if actor.Name != "raft" && actor.Name != "catalog" {
+			if actor.Name != "raft" && (actor.Name != "catalog" || m == app.machine) {
 				app.restart(m, actor.Name)
 			}
 		}

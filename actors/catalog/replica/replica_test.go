@@ -56,7 +56,7 @@ func newServer(t *testing.T) *server {
 	actortest.Spawn[any](t, sys, New(Config{
 		Logger: zap.New(core), Snapshot: s.snapshot, Changes: s.changes, Copy: observedCopy{catalog.NewReplica(s.replica), s},
 		Local: s.local.Address[messages.Local](sys), Contact: &s.contact, Hold: hold,
-	}), Name)
+	}), catalog.Name)
 	return s
 }
 

@@ -97,7 +97,7 @@ func hearsLeader(meta *wire.QueryMeta) bool {
 func (r *reader) load(ctx context.Context) error {
 	r.fallBehind(time.Now())
 	r.holder = r.Holder()
-	all := &update{from: r, holder: r.holder}
+	all := &Update{from: r, holder: r.holder}
 	for after, stale := "", true; ; {
 		page, err := r.Snapshot(ctx, &wire.ReplicaSnapshotRequest{
 			After: after, Partial: r.holder.Reserved, QueryOptions: wire.QueryOptions{AllowStale: stale, Token: r.holder.Token},
@@ -152,7 +152,7 @@ func (r *reader) follow(ctx context.Context) error {
 		r.index = max(r.index, r.floor)
 	}
 	r.index = max(r.index, changes.UpTo)
-	result, err := ask.Do(ctx, r.self, &update{from: r, index: r.index, changes: changes})
+	result, err := ask.Do(ctx, r.self, &Update{from: r, index: r.index, changes: changes})
 	if err != nil {
 		r.loaded = false
 		return err
@@ -234,7 +234,7 @@ func (r *reader) failed(ctx context.Context, err error, inARow int) time.Duratio
 // drop has the actor drop the copy of the catalog, because the servers do not update it.
 func (r *reader) drop(ctx context.Context) error {
 	if !r.dropped {
-		if _, err := ask.Do(ctx, r.self, &update{from: r}); err != nil {
+		if _, err := ask.Do(ctx, r.self, &Update{from: r}); err != nil {
 			return err
 		}
 	}

@@ -1,8 +1,8 @@
-// Package replica keeps a copy of the catalog on a client agent, which has no raft. With
-// it the agent answers DNS itself, even while it can reach no server. In that case it
+// Package replica is the catalog actor of a client agent, which has no raft. With its copy of
+// the catalog, the agent answers DNS itself, even while it can reach no server. In that case it
 // also answers HTTP reads that allow stale results.
 //
-//	replica ──Replica.Snapshot, Replica.Changes──▶ a server
+//	catalog ──Replica.Snapshot, Replica.Changes──▶ a server
 //	        ──Copy──▶ the state that dns and dispatch read
 //	        ──StateRestored──▶ local
 //
@@ -49,12 +49,6 @@ import (
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
-
-// Name is the name the actor is spawned under.
-const Name = "replica"
-
-// Purpose describes the actor to operators.
-const Purpose = "a client agent's copy of the catalog"
 
 const (
 	// checkInterval is the default of Config.CheckInterval.
@@ -112,7 +106,7 @@ type Config struct {
 	Conditions condition.Reporter // optional
 }
 
-// New returns the producer of a replica actor.
+// New returns the producer of a client agent's catalog actor.
 func New(cfg Config) actor.Producer {
 	cfg.CheckInterval = cmp.Or(cfg.CheckInterval, checkInterval)
 	if cfg.Holder == nil {
@@ -140,8 +134,8 @@ type replicaActor struct {
 
 var _ actor.Actor = (*replicaActor)(nil)
 
-// update asks the actor to put a server's response into the copy: the whole catalog, or changes of it.
-type update struct {
+// Update asks the actor to put a server's response into the copy: the whole catalog, or changes of it.
+type Update struct {
 	messages.ToSelf
 	messages.Asked[updated]
 	from *reader
@@ -152,7 +146,7 @@ type update struct {
 	changes *wire.ReplicaChanges    // nil: there are pages
 }
 
-// updated is the reply to update.
+// updated is the reply to Update.
 type updated struct {
 	published bool   // readers use the copy
 	digest    uint64 // on which the copy and the server agree; 0: not compared
@@ -176,7 +170,7 @@ func (a *replicaActor) Receive(ctx actor.Context) {
 		a.self, a.timer = self, time.AfterFunc(a.cfg.CheckInterval, func() { self.Tell(&checkDue{}) })
 		a.startReader(a.cfg.Copy.Index(), 0)
 		ctx.Request(ctx.Parent(), &messages.Ready{})
-	case *update:
+	case *Update:
 		a.update(msg)
 	case *checkDue:
 		if a.altered() {
@@ -201,7 +195,7 @@ func (a *replicaActor) startReader(floor uint64, delay time.Duration) {
 	go a.reader.run(reading, delay)
 }
 
-func (a *replicaActor) update(msg *update) {
+func (a *replicaActor) update(msg *Update) {
 	if msg.from != a.reader { // an earlier reader, which is ending
 		msg.Refuse(messages.ErrUnavailable)
 		return
@@ -229,7 +223,7 @@ func (a *replicaActor) update(msg *update) {
 
 func (a *replicaActor) altered() bool { return a.digest != 0 && a.digest != a.cfg.Copy.Digest() }
 
-func (a *replicaActor) load(msg *update) error {
+func (a *replicaActor) load(msg *Update) error {
 	if len(msg.pages) == 0 {
 		a.drop()
 		return nil
@@ -248,7 +242,7 @@ func (a *replicaActor) load(msg *update) error {
 }
 
 // apply applies changes, and publishes the copy if it then equals the server's catalog.
-func (a *replicaActor) apply(msg *update) (updated, error) {
+func (a *replicaActor) apply(msg *Update) (updated, error) {
 	want := msg.changes.Digest
 	for i, index := range msg.changes.Indexes {
 		if index <= a.index {
