@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/util/grpc"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -326,10 +325,7 @@ func TestGRPCProbe(t *testing.T) {
 		"/":          {"passing", "gRPC check " + addr + "/: success"},
 		"/down":      {"critical", "gRPC " + addr + "/down serving status: NOT_SERVING"},
 		"/no_status": {"critical", "gRPC " + addr + "/no_status serving status: UNKNOWN"},
-		"/garbage":   {"critical", grpc.ErrAnswer.Error()},
-		"/huge":      {"critical", grpc.ErrAnswer.Error()},
-		"/no_answer": {"critical", grpc.ErrAnswer.Error()},
-		"/nope":      {"critical", "rpc error: code = 5 desc = unknown service"},
+		"/nope":      {"critical", "rpc error: code = NotFound desc = unknown service"},
 	} {
 		t.Run("service"+strings.ReplaceAll(service, "/", "_"), func(t *testing.T) {
 			if got := runProbe(t, wire.CheckType{GRPC: addr + service}, longTimeout); got != want {
@@ -337,15 +333,18 @@ func TestGRPCProbe(t *testing.T) {
 			}
 		})
 	}
+	for service, want := range map[string]string{"/garbage": "code = Internal", "/huge": "larger than max", "/no_answer": "rpc error"} {
+		wantResult(t, runProbe(t, wire.CheckType{GRPC: addr + service}, longTimeout), "critical", want)
+	}
 	wantResult(t, runProbe(t, wire.CheckType{GRPC: "127.0.0.1:1"}, longTimeout), "critical", "connection refused")
 	wantResult(t, runProbe(t, wire.CheckType{GRPC: silentServer(t)}, shortTimeout), "critical", "deadline exceeded")
-	wantResult(t, runProbe(t, wire.CheckType{GRPC: h2Server(t, http.NotFoundHandler())}, longTimeout), "critical", "404 Not Found")
+	wantResult(t, runProbe(t, wire.CheckType{GRPC: h2Server(t, http.NotFoundHandler())}, longTimeout), "critical", "404 (Not Found)")
 	secure := httptest.NewUnstartedServer(http.NotFoundHandler())
 	secure.EnableHTTP2 = true
 	secure.StartTLS()
 	defer secure.Close()
 	wantResult(t, runProbe(t, wire.CheckType{GRPC: secure.Listener.Addr().String(), GRPCUseTLS: true}, longTimeout), "critical", "certificate")
-	wantResult(t, runProbe(t, wire.CheckType{GRPC: secure.Listener.Addr().String(), GRPCUseTLS: true, TLSSkipVerify: true}, longTimeout), "critical", "404 Not Found")
+	wantResult(t, runProbe(t, wire.CheckType{GRPC: secure.Listener.Addr().String(), GRPCUseTLS: true, TLSSkipVerify: true}, longTimeout), "critical", "404 (Not Found)")
 }
 
 // dockerServer is a fake of the Docker engine on a unix socket. The name of a container

@@ -24,6 +24,7 @@ func mutualTLSServer(t *testing.T, ca *catest.CA, shows catest.Files) *httptest.
 		t.Fatal(err)
 	}
 	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/grpc")
 		w.Header().Set("Trailer", "Grpc-Status")
 		_, _ = w.Write(append(binary.BigEndian.AppendUint32([]byte{0}, 2), 8, 1))
 		w.Header().Set("Grpc-Status", "0")

@@ -1,14 +1,20 @@
 package client
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
-	"net/http"
+	"net/url"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
-	"github.com/actor-consul/consul/actors/lib/util/grpc"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -26,19 +32,23 @@ func (p *Pool) transferLeader(ctx context.Context, address string, args *wire.Tr
 	}
 	defer conn.Close()
 	defer context.AfterFunc(p.ctx, func() { _ = conn.Close() })()
-	transport := &http.Transport{Protocols: new(http.Protocols), DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, nil }}
-	transport.Protocols.SetUnencryptedHTTP2(true) // conn has TLS already, if there is any
-	defer transport.CloseIdleConnections()
+	client, err := grpc.NewClient("passthrough:///"+url.PathEscape(address),
+		grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) { return conn, nil }),
+		grpc.WithTransportCredentials(insecure.NewCredentials())) // conn has TLS already, if there is any
+	if err != nil {
+		return &dispatch.Unsent{Err: err}
+	}
+	defer client.Close()
 
-	header := http.Header{frame.TokenHeader: {args.TokenSecret()}}
-	_, err = grpc.Call(ctx, transport, "http://"+address+frame.TransferLeader, header, frame.AppendTransferLeader(nil, args.ID))
-	var refused *grpc.Status
-	switch {
+	var trailer metadata.MD // empty if the status is not the server's
+	ctx = metadata.AppendToOutgoingContext(ctx, frame.TokenHeader, args.TokenSecret())
+	// The request has the ID in field 1, as the wrapper does.
+	switch err := client.Invoke(ctx, frame.TransferLeader, wrapperspb.Bytes([]byte(args.ID)), new(emptypb.Empty), grpc.Trailer(&trailer)); {
 	case err == nil:
 		return nil
-	case errors.As(err, &refused):
-		return RemoteError(refused.Text)
+	case len(trailer) > 0:
+		return RemoteError(status.Convert(err).Message())
 	default:
-		return fmt.Errorf("%w: leadership transfer on the server at %s: %w", ErrOutcomeUnknown, address, err)
+		return fmt.Errorf("%w: leadership transfer on the server at %s: %w", ErrOutcomeUnknown, address, cmp.Or(ctx.Err(), err))
 	}
 }

@@ -19,16 +19,7 @@ const (
 // LeaderTransferred is the answer to TransferLeader. Its field 1 says that the transfer succeeded.
 var LeaderTransferred = protowire.AppendVarint(protowire.AppendTag(nil, 1, protowire.VarintType), 1)
 
-// AppendTransferLeader appends the request to transfer the leadership to the server with an ID. An
-// empty ID stands for any server.
-func AppendTransferLeader(b []byte, id string) []byte {
-	if id == "" {
-		return b
-	}
-	return protowire.AppendString(protowire.AppendTag(b, 1, protowire.BytesType), id)
-}
-
-// ReadTransferLeader returns the ID in such a request.
+// ReadTransferLeader returns the ID of the server in a request for TransferLeader. An empty ID stands for any server.
 func ReadTransferLeader(b []byte) (id string, err error) {
 	for v, err := range wire.ProtoValues(b) {
 		if err != nil {
