@@ -3,8 +3,10 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"strings"
+	"text/tabwriter"
 	"unicode"
 	"unicode/utf8"
 )
@@ -22,33 +24,31 @@ func Align(rows [][]string) string { return AlignWith(Gap, rows) }
 
 // AlignWith is align with another space between the columns.
 func AlignWith(gap string, rows [][]string) string {
-	var widths []int
+	// The last cell can be a binary value, so tabwriter gets a placeholder: a tag, which has no width. UTF-8 has neither byte.
+	const escape, placeholder = "\xff", "<\xfe>"
+	columns := 0
 	for _, row := range rows {
-		for i, cell := range row {
-			if i == len(widths) {
-				widths = append(widths, 0)
-			}
-			if i < len(row)-1 {
-				widths[i] = max(widths[i], utf8.RuneCountInString(cell))
-			}
-		}
+		columns = max(columns, len(row))
 	}
+	var table strings.Builder
+	w := tabwriter.NewWriter(&table, 0, 0, len(gap), ' ', tabwriter.StripEscape|tabwriter.FilterHTML)
 	lines := make([]string, len(rows))
 	for i, row := range rows {
-		lines[i] = alignRow(gap, row, widths)
+		if len(row) > 0 {
+			row, lines[i] = row[:len(row)-1], row[len(row)-1]
+		}
+		for _, cell := range row {
+			fmt.Fprint(w, escape, cell, escape, "\t")
+		}
+		fmt.Fprintln(w, placeholder+strings.Repeat("\t", columns-len(row))) // a shorter row would end the columns
+	}
+	_ = w.Flush() // a strings.Builder never fails
+	for i, rest := 0, table.String(); i < len(lines); i++ {
+		start, padding, _ := strings.Cut(rest, placeholder)
+		_, rest, _ = strings.Cut(padding, "\n")
+		lines[i] = strings.TrimRight(start+lines[i], " ")
 	}
 	return strings.Join(lines, "\n")
-}
-
-func alignRow(gap string, row []string, widths []int) string {
-	var b strings.Builder
-	for i, cell := range row {
-		b.WriteString(cell)
-		if i < len(row)-1 {
-			b.WriteString(strings.Repeat(" ", widths[i]-utf8.RuneCountInString(cell)) + gap)
-		}
-	}
-	return strings.TrimRight(b.String(), " ")
 }
 
 // Indent puts two spaces in front of each line that is not empty.

@@ -16,6 +16,11 @@ func TestAlign(t *testing.T) {
 		{"last_cell_is_not_padded", [][]string{{"a", "long"}, {"a", "b"}}, "a  long\na  b"},
 		{"no_blank_at_the_end", [][]string{{"a", ""}, {"a", "b"}}, "a\na  b"},
 		{"rows_of_unequal_length", [][]string{{"a"}, {"long", "b", "c"}}, "a\nlong  b  c"},
+		{"long_last_cell_of_short_row", [][]string{{"a", "b", "c"}, {"a", "long"}}, "a  b  c\na  long"},
+		{"empty_row", [][]string{{"long", "b"}, nil, {"a", "b"}}, "long  b\n\na     b"},
+		{"markup", [][]string{{"<a>&b;", "c"}, {"a", "c"}}, "<a>&b;  c\na       c"},
+		{"tabs", [][]string{{"a\tb", "c\td"}, {"a", "c"}}, "a\tb  c\td\na    c"},
+		{"binary_last_cell", [][]string{{"a", "\xff \n\xfe\t\f"}, {"ab", "c"}}, "a   \xff \n\xfe\t\f\nab  c"},
 		{"runes_not_bytes", [][]string{{"é", "b"}, {"ab", "b"}}, "é   b\nab  b"},
 	}
 	for _, tt := range tests {
