@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/util/nearest"
 	"github.com/actor-consul/consul/messages/identity"
 )
 
@@ -203,7 +204,7 @@ func (d *decoder) unknown(s *section, m member, path string) {
 		return
 	}
 	suggestion := inAnotherSection(s, m.name)
-	if near := nearest(m.name, s.names); near != "" {
+	if near := nearest.Typo(m.name, s.names); near != "" {
 		suggestion = strings.TrimSuffix(path, m.name) + near
 	}
 	if suggestion != "" {

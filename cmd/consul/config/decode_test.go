@@ -195,24 +195,6 @@ func TestAliases(t *testing.T) {
 	}
 }
 
-func TestDistance(t *testing.T) {
-	tests := []struct {
-		a, b string
-		want int
-	}{
-		{"", "", 0}, {"", "ab", 2}, {"server", "server", 0}, {"server", "sevrer", 1}, {"server", "servers", 1},
-		{"datacentre", "datacenter", 1}, {"kitten", "sitting", 3}, {"abc", "xyz", 3},
-	}
-	for _, tt := range tests {
-		if got := distance(tt.a, tt.b); got != tt.want {
-			t.Errorf("distance(%q, %q) is %d, want %d", tt.a, tt.b, got, tt.want)
-		}
-		if got := distance(tt.b, tt.a); got != tt.want {
-			t.Errorf("distance(%q, %q) is %d, want %d", tt.b, tt.a, got, tt.want)
-		}
-	}
-}
-
 // FuzzDecode looks for input that makes a decoder panic or allocate too much. Settings that can be decoded must then either
 // resolve or cause an error.
 func FuzzDecode(f *testing.F) {

@@ -8,10 +8,24 @@ import "strings"
 // is the product of both lengths, and users can type a word of any length.
 const maxLength = 64
 
-// Word returns the candidate that is most similar to word, or "" if none is similar: the
-// one with the smallest edit distance, if that is small, or else the first one that begins
-// with word. Of equal distances the first wins. Case does not matter.
+// Word returns the candidate that is most similar to word, or "" if none is similar: that
+// of [Typo], or else the first one that begins with word. Case does not matter.
 func Word(word string, candidates []string) string {
+	if best := Typo(word, candidates); best != "" || len(word) < 2 || len(word) > maxLength {
+		return best
+	}
+	word = strings.ToLower(word)
+	for _, c := range candidates {
+		if strings.HasPrefix(strings.ToLower(c), word) {
+			return c
+		}
+	}
+	return ""
+}
+
+// Typo returns the candidate with the smallest edit distance, if that is small enough for a
+// typing error, or "". Of equal distances the first wins. Case does not matter.
+func Typo(word string, candidates []string) string {
 	if len(word) > maxLength {
 		return ""
 	}
@@ -22,15 +36,7 @@ func Word(word string, candidates []string) string {
 			best, bestDistance = c, d
 		}
 	}
-	if best != "" || len(word) < 2 {
-		return best
-	}
-	for _, c := range candidates {
-		if strings.HasPrefix(strings.ToLower(c), word) {
-			return c
-		}
-	}
-	return ""
+	return best
 }
 
 // editDistance returns the number of insertions, deletions, replacements and swaps of
