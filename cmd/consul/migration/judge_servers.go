@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 
 	"github.com/actor-consul/consul/actors/lib/util/plural"
+	"github.com/actor-consul/consul/actors/lib/util/versions"
 	"github.com/actor-consul/consul/cmd/consul/version"
 	"github.com/actor-consul/consul/messages"
 )
@@ -53,7 +54,7 @@ func judgeMembers(c *cluster, members []*api.AgentMember) {
 	rolling := judgeVersions(c, builds)
 	for _, release := range sorted(own) {
 		effect := "already migrated"
-		if minor(release) < minor(version.ReadBuild().Version) {
+		if versions.Of(release).Before(versions.Of(version.ReadBuild().Version)) {
 			effect = "an earlier release, not yet upgraded"
 		}
 		c.add(Fine, fmt.Sprintf("%s %s on %s", version.Program, release, plural.Count(own[release], "agent")), effect, "")
@@ -73,9 +74,9 @@ func judgeVersions(c *cluster, builds map[string]int) (rolling bool) {
 		case strings.HasPrefix(edition, "ent"):
 			c.add(Blocks, subject, "untested with actor-consul, which does not support namespaces or partitions in the Raft log",
 				"start a new cluster, and copy the keys with `consul kv export` and `consul kv import`; no licence is needed")
-		case minor(number) < minor(oldest):
+		case versions.Of(number).Before(versions.Of(oldest)):
 			c.add(Blocks, subject, "agents older than "+oldest+" are untested with actor-consul", "upgrade Consul to "+oldest+" or later first, up to "+newest)
-		case minor(number) > minor(newest):
+		case versions.Of(newest).Before(versions.Of(number)):
 			rolling = false
 			c.add(Differs, subject, "servers newer than "+newest+" cannot share a cluster with actor-consul's, so do not replace them one at a time",
 				"run `consul operator migrate rehearse`, and then cut over with a snapshot, as the migration guide describes")
@@ -84,15 +85,6 @@ func judgeVersions(c *cluster, builds map[string]int) (rolling bool) {
 		}
 	}
 	return rolling
-}
-
-// minor returns the first two numbers of a version as one that can be compared, and 0 if there are none.
-func minor(version string) int {
-	var x, y int
-	if _, err := fmt.Sscanf(version, "%d.%d", &x, &y); err != nil {
-		return 0
-	}
-	return x*1000 + y
 }
 
 // judgeServers judges whether servers can be replaced one by one.

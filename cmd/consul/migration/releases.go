@@ -3,11 +3,12 @@ package migration
 import (
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/versions"
 	"github.com/actor-consul/consul/messages"
 )
 
 // hasOldDefaults reports whether an agent has Consul's defaults. release is its version of this program, and is empty for Consul.
-func hasOldDefaults(release string) bool { return minor(release) < minor("0.10") }
+func hasOldDefaults(release string) bool { return versions.Of(release).Before(versions.Of("0.10")) }
 
 // releases records which agents have this release's defaults. The zero value is for unknown members, which may all have the old ones.
 type releases struct {

@@ -7,6 +7,8 @@ package envoyversion
 import (
 	"fmt"
 	"regexp"
+
+	"github.com/actor-consul/consul/actors/lib/util/versions"
 )
 
 // Version is the version that an Envoy reports, such as 1.33.2. An unknown version is empty, and has every feature.
@@ -51,11 +53,7 @@ const IgnoredUpgradePattern = `(?i)(?:tls|http|h2c?)(?:/.*)?`
 
 // Has reports whether the version has a feature.
 func (v Version) Has(since Minor) bool {
-	var major, minor int
-	if _, err := fmt.Sscanf(string(v), "%d.%d", &major, &minor); err != nil {
-		return true
-	}
-	return major > 1 || major == 1 && Minor(minor) >= since
+	return v == "" || !versions.Of(string(v)).Before(versions.Minor{Major: 1, Minor: int(since)})
 }
 
 // Require returns an error that names the version if it lacks a feature.

@@ -157,16 +157,4 @@ func some(names []string, total int) string {
 }
 
 // duration formats a duration in one unit, rounded down.
-func duration(d time.Duration) string {
-	const day = 24 * time.Hour
-	switch {
-	case d < 2*time.Minute:
-		return plural.Count(int(d/time.Second), "second")
-	case d < 2*time.Hour:
-		return plural.Count(int(d/time.Minute), "minute")
-	case d < 2*day:
-		return plural.Count(int(d/time.Hour), "hour")
-	default:
-		return plural.Count(int(d/day), "day")
-	}
-}
+func duration(d time.Duration) string { return plural.Count(plural.Rough(d)) }

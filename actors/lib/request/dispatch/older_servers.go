@@ -1,10 +1,8 @@
 package dispatch
 
 import (
-	"cmp"
-	"fmt"
-
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/util/versions"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -43,9 +41,7 @@ func olderServerIn(pool *messages.PoolView, datacenter string, since endpoint.Co
 		if datacenter != "" && s.Datacenter != datacenter {
 			continue
 		}
-		var has endpoint.ConsulRelease
-		_, err := fmt.Sscanf(s.Version, "%d.%d", &has.Major, &has.Minor)
-		if !s.Consul || err != nil || cmp.Or(cmp.Compare(has.Major, since.Major), cmp.Compare(has.Minor, since.Minor)) < 0 {
+		if !s.Consul || versions.Of(s.Version).Before(versions.Minor(since)) {
 			return s.Name
 		}
 	}
