@@ -2,21 +2,18 @@ package handler
 
 import (
 	"context"
-	"fmt"
 	"os"
-	"time"
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/consul/api/watch"
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/rules/watchplan"
-	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
-// tokenInterval is how often a watch without its token reads the file. A wait becomes an error after tokenAttempts.
-const tokenInterval, tokenAttempts = time.Second, 30
+// tokenAttempts is the number of reads after which a wait for a token becomes an error.
+const tokenAttempts = 30
 
 // lacksACLs reports whether the agent is known to need no token.
 func (r *run) lacksACLs(cfg *Config) bool {
@@ -31,35 +28,30 @@ func (r *run) lacksACLs(cfg *Config) bool {
 // awaitToken waits until the watch has its token, or the run is stopped. Without the token, ACLs would silently filter the results.
 // While ACLs are disabled, it reports the token as missing instead of waiting.
 func (r *run) awaitToken(plan *watchplan.Plan, cfg *Config, log *zap.Logger) (token string, missing bool) {
-	for attempt := 0; ; attempt++ {
-		token, err := tokenOf(plan)
-		switch {
-		case err == nil, os.Getenv(api.HTTPTokenEnvName) != "":
-			return token, false
-		case r.lacksACLs(cfg):
-			return "", true
-		case attempt == 0:
-			r.named(log).Info("a watch is waiting for its token file", zap.Error(err))
-		case attempt == tokenAttempts:
-			r.named(log).Error("a watch cannot start without its token; write it to the file, or unset "+api.HTTPTokenFileEnvName, zap.Error(err))
-		}
-		if !wallclock.Pause(r.ctx, tokenInterval) {
-			return "", true
-		}
+	token, err := tokenOf(plan)
+	if err == nil || os.Getenv(api.HTTPTokenEnvName) != "" {
+		return token, false
 	}
+	attempt, disabled := 0, func() (bool, error) { return r.lacksACLs(cfg), nil }
+	token, _ = watchplan.AwaitToken(r.ctx, os.Getenv(api.HTTPTokenFileEnvName), disabled, func(reason error) { // it fails only if the run is stopped
+		switch attempt {
+		case 0:
+			r.named(log).Info("a watch is waiting for its token file", zap.Error(reason))
+		case tokenAttempts:
+			r.named(log).Error("a watch cannot start without its token; write it to the file, or unset "+api.HTTPTokenFileEnvName, zap.Error(reason))
+		}
+		attempt++
+	})
+	return token, token == ""
 }
 
-// tokenOf returns a watch's own token, or else the one in CONSUL_HTTP_TOKEN_FILE. The official client would ignore an empty file.
+// tokenOf returns a watch's own token, or else the one in CONSUL_HTTP_TOKEN_FILE.
 func tokenOf(plan *watchplan.Plan) (string, error) {
 	path := os.Getenv(api.HTTPTokenFileEnvName)
 	if plan.Token != "" || path == "" {
 		return plan.Token, nil
 	}
-	token, err := textfile.ReadToken(path)
-	if err == nil && token == "" {
-		err = fmt.Errorf("the token file %s is empty", path)
-	}
-	return token, err
+	return watchplan.ReadToken(path)
 }
 
 // stopWhenTokenMatters stops a plan that lacks its token once the token is written, or ACLs are enabled. The plan then discards the
@@ -74,7 +66,7 @@ func (r *run) stopWhenTokenMatters(ctx context.Context, plan *watchplan.Plan, cf
 		return position, result, err
 	}
 	go func() {
-		for wallclock.Pause(ctx, tokenInterval) {
+		for wallclock.Pause(ctx, watchplan.TokenInterval) {
 			if _, err := tokenOf(plan); err == nil {
 				plan.Stop()
 			}

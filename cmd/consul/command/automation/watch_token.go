@@ -1,16 +1,13 @@
 package automation
 
 import (
-	"context"
+	"errors"
 	"net/http"
 	"os"
-	"time"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/rules/watchplan"
-	"github.com/actor-consul/consul/actors/lib/util/textfile"
-	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 )
 
@@ -20,8 +17,8 @@ func (c *watchCommand) lacksToken() bool {
 	if info, err := os.Stat(cfg.TokenFile); cfg.Token != "" || err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
 		return false
 	}
-	token, err := textfile.ReadToken(cfg.TokenFile)
-	return err == nil && token == ""
+	_, err := watchplan.ReadToken(cfg.TokenFile)
+	return errors.Is(err, watchplan.ErrEmpty)
 }
 
 // tokenTransport delays a watch's requests until the token file has been written, and then adds the token. Requests go ahead without
@@ -39,16 +36,20 @@ type tokenTransport struct {
 // RoundTrip implements http.RoundTripper. ACLs can be enabled while a query blocks, so it checks them after the response.
 func (t *tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	ctx := r.Context()
-	for t.readToken(); t.token == ""; {
+	disabled := func() (bool, error) { return watchplan.ACLsDisabled(ctx, t.anonymous) }
+	if t.token == "" {
+		t.token, _ = watchplan.ReadToken(t.path) // AwaitToken reports the error
+	}
+	for t.token == "" {
 		resp, err := t.next.RoundTrip(r)
 		if err != nil {
 			return nil, err
 		}
-		if disabled, _ := watchplan.ACLsDisabled(ctx, t.anonymous); disabled { // await reports the error
+		if off, _ := disabled(); off { // AwaitToken reports the error
 			return resp, nil
 		}
 		resp.Body.Close()
-		if err := t.await(ctx); err != nil {
+		if t.token, err = watchplan.AwaitToken(ctx, t.path, disabled, t.warn); err != nil {
 			return nil, err
 		}
 	}
@@ -57,31 +58,14 @@ func (t *tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.next.RoundTrip(r)
 }
 
-// readToken reads the file unless the token is known, and returns a message that says why it is still missing.
-func (t *tokenTransport) readToken() (waiting string) {
-	var err error
-	if t.token == "" {
-		t.token, err = textfile.ReadToken(t.path)
+// warn prints why the watch is waiting, unless it has just printed that.
+func (t *tokenTransport) warn(reason error) {
+	waiting := "Waiting for a token: " + reason.Error()
+	if errors.Is(reason, watchplan.ErrEmpty) {
+		waiting = "Waiting for a token in the empty file " + t.path
 	}
-	if err != nil {
-		return "Waiting for a token: " + err.Error()
+	if waiting != t.warned {
+		t.ui.Warn(waiting)
+		t.warned = waiting
 	}
-	return "Waiting for a token in the empty file " + t.path
-}
-
-// await waits until there is a token, ACLs are disabled, or the agent is unreachable.
-func (t *tokenTransport) await(ctx context.Context) error {
-	for waiting := t.readToken(); t.token == ""; waiting = t.readToken() {
-		if disabled, err := watchplan.ACLsDisabled(ctx, t.anonymous); disabled || err != nil {
-			return err
-		}
-		if waiting != t.warned {
-			t.ui.Warn(waiting)
-			t.warned = waiting
-		}
-		if !wallclock.Pause(ctx, time.Second) {
-			return context.Cause(ctx)
-		}
-	}
-	return nil
 }
