@@ -74,5 +74,6 @@ func (a Access) CommitExclusively(ctx context.Context, key string, m endpoint.Wr
 	if !s.Leads() || !s.Ready {
 		return messages.ErrNotLeader
 	}
-	return (&invocation{Access: a, method: m, args: args, reply: reply}).lock(ctx, m, func() []string { return []string{key} }, s.Term)
+	r, keys := &invocation{Access: a, method: m, args: args, reply: reply}, []string{key}
+	return r.lock(ctx, m, s.Term, func(*state.View) []string { return keys }, a.cfg.View(), keys)
 }

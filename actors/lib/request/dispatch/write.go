@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -24,46 +25,48 @@ func (r *invocation) write(ctx context.Context, m endpoint.WriteMethod) error {
 	if err != nil || body == nil {
 		return err
 	}
-	if len(r.exclusiveKeys()) > 0 {
-		return r.lock(ctx, m, r.exclusiveKeys, s.Term)
+	view := r.cfg.View()
+	if keys := r.exclusiveKeys(view); len(keys) > 0 {
+		return r.lock(ctx, m, s.Term, r.exclusiveKeys, view, keys)
 	}
 	return r.propose(ctx, m, body, anyTerm)
 }
 
-// exclusiveKeys returns the keys whose locks a write acquires, and the IDs that it claims in the current catalog. It also returns
+// exclusiveKeys returns the keys whose locks a write acquires, and the IDs that it claims in a view of the catalog. It also returns
 // the key of an ACL object, so that no write to it is in flight while a check-and-set compares its index.
-func (r *invocation) exclusiveKeys() []string {
+func (r *invocation) exclusiveKeys(view *state.View) []string {
 	keys := keysToLock(r.args)
-	if key, _ := endpoint.ACLObject(r.cfg.View(), r.args); key != "" {
+	if key, _ := endpoint.ACLObject(view, r.args); key != "" {
 		return []string{key}
 	}
-	if view := r.cfg.View(); r.cfg.ACL.Enabled || endpoint.AffectsMovedChecks(view, r.args) {
+	if r.cfg.ACL.Enabled || endpoint.AffectsMovedChecks(view, r.args) {
 		keys = append(keys, endpoint.ClaimedIDs(view, r.args)...)
 	}
 	return keys
 }
 
-// lock executes a write after the other writes with a common key have been applied.
-func (r *invocation) lock(ctx context.Context, m endpoint.WriteMethod, currentKeys func() []string, term uint64) error {
+// lock executes a write after the other writes with a common key have been applied. keys is the result of keysIn for view.
+func (r *invocation) lock(ctx context.Context, m endpoint.WriteMethod, term uint64, keysIn func(*state.View) []string, view *state.View, keys []string) error {
 	for {
-		keys := currentKeys()
 		leave, wait := r.locking.enter(keys)
-		if wait == nil && !slices.Equal(keys, currentKeys()) { // their previous holder has changed the state in between
-			leave()
-			continue
-		}
 		if wait == nil {
-			defer leave()
-			return r.writeExclusively(ctx, m, term)
+			if now := r.cfg.View(); now == view || slices.Equal(keys, keysIn(now)) {
+				defer leave()
+				return r.writeExclusively(ctx, m, term)
+			}
+			leave() // their previous holder has changed the state in between
+		} else {
+			select {
+			case <-wait:
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+			if body, err := r.prepare(ctx, m); err != nil || body == nil {
+				return err
+			}
 		}
-		select {
-		case <-wait:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
-		if body, err := r.prepare(ctx, m); err != nil || body == nil {
-			return err
-		}
+		view = r.cfg.View()
+		keys = keysIn(view)
 	}
 }
 
