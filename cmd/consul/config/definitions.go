@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
+	"github.com/actor-consul/consul/actors/lib/rules/unknownfield"
+	"github.com/actor-consul/consul/messages/keyname"
 	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -186,16 +188,14 @@ func decodeDefinition[T any](d *decoder, n *node, path string) T {
 	return v
 }
 
-// checkTargets are the keys that say what a check tests.
-var checkTargets = []string{"http", "tcp", "udp", "grpc", "h2ping", "args", "script", "os_service", "alias_service"}
-
-// rejectSecondTarget rejects a check that has one of those keys with two values. Only one target would be tested.
+// rejectSecondTarget rejects a check that has two values for a target, such as http. Only one would be tested.
 func (d *decoder) rejectSecondTarget(s *section, check *node, path string) {
 	list, _ := members(check)
 	first := map[*Key]*node{}
 	for _, m := range list {
 		e := s.find(m.name)
-		if e == nil || e.key == nil || !slices.Contains(checkTargets, e.key.Path) || m.value.isBlank() {
+		isKey := func(field string) bool { return keyname.Equal(field, e.key.Path) }
+		if e == nil || e.key == nil || !slices.ContainsFunc(unknownfield.CheckTargets, isKey) || m.value.isBlank() {
 			continue
 		}
 		if earlier := first[e.key]; earlier == nil {

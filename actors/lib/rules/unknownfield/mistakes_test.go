@@ -19,7 +19,7 @@ func TestMistaken(t *testing.T) {
 			`{"Cheks":[{"TTL":"1s"}]}`, `{"HealthCheck":"http://a"}`, `{"Probes":[{"tcp":"a:1"}]}`, `{"HTTP":"http://a"}`, `{"Check":{"Timout":"1s"}}`,
 			`{"Check":{"DeregisterAfter":"1m"}}`, `{"Check":{"TTL":"1s"},"check":{"TTL":"2s"}}`, `{"Connect":{"SidecarService":{"Cheks":[{"TTL":"1s"}]}}}`,
 			`{"Check":{"UDP":"a:1","UDP":"a:2"}}`, `{"Check":{"H2PING":"a:1","h2ping":"a:2"}}`, `{"Check":{"Args":["a"],"Args":["b"]}}`,
-			`{"Check":{"Endpoint":"http://a","HTTP":null}}`, `{"Checks":[{"URL":"http://a","Interval":"1s"}]}`,
+			`{"Check":{"Script":"a","Script":"b"}}`, `{"Check":{"Endpoint":"http://a","HTTP":null}}`, `{"Checks":[{"URL":"http://a","Interval":"1s"}]}`,
 		},
 		[]string{
 			`{"Service":"web","ContentHash":"1","Datacenter":"dc1"}`, `{"ServiceWeights":{"Passing":1}}`, `{"Future":{"A":[1]}}`, `{"Cheks":null}`,

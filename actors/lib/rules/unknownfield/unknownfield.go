@@ -2,7 +2,6 @@
 package unknownfield
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"fmt"
@@ -92,8 +91,11 @@ func unknownIn(in *jsonCursor, t reflect.Type) (found []*Field) {
 	return found
 }
 
+// CheckTargets lists the fields that say what a check tests.
+var CheckTargets = []string{"HTTP", "TCP", "UDP", "GRPC", "H2PING", "Args", "Script", "ScriptArgs", "OSService", "AliasService"}
+
 // onlyOnce lists the fields whose repetition would replace a check.
-var onlyOnce = bytes.Fields([]byte("Check Checks HTTP TCP UDP GRPC H2PING Args ScriptArgs OSService AliasService"))
+var onlyOnce = append([]string{"Check", "Checks"}, CheckTargets...)
 
 func unknownInStruct(in *jsonCursor, t reflect.Type) (found []*Field) {
 	fields := jsonFieldsOf(t)
@@ -107,7 +109,7 @@ func unknownInStruct(in *jsonCursor, t reflect.Type) (found []*Field) {
 			name = fields.fold(string(key))
 			field, ok = fields.byName[name]
 		}
-		if i := slices.IndexFunc(onlyOnce, func(once []byte) bool { return bytes.EqualFold(once, key) }); ok && i >= 0 {
+		if i := slices.IndexFunc(onlyOnce, func(once string) bool { return strings.EqualFold(once, string(key)) }); ok && i >= 0 {
 			if seen&(1<<i) != 0 {
 				found = append(found, &Field{Name: string(key), repeated: true})
 			}
