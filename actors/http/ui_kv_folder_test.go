@@ -112,7 +112,7 @@ func TestImportRejectsWrongFiles(t *testing.T) {
 		`[{"key":"a","flags":-1}]`:                `entry 1: "flags" must be an unsigned`,
 		`[{"key":"a","value":"plain text"}]`:      `entry 1: "value" must be a string in base64`,
 		`[{"key":"\ud83d"}]`:                      "line 1: invalid JSON",
-		"[{\"key\":\"\xff\"}]":                    "save the file as UTF-8",
+		"[{\"key\":\"\xff\"}]":                    "line 1: invalid JSON: invalid UTF-8",
 		`{"a":1}`:                                 "a list of objects with key, flags and value",
 		`[1]`:                                     "a list of objects with key, flags and value",
 		"[\n{":                                    "line 2: invalid JSON",

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"unicode/utf8"
 
 	"github.com/hashicorp/raft"
 )
@@ -14,6 +15,9 @@ import (
 // (older protocols). identify returns the ID of the server at an address.
 func parsePeers(data []byte, identify func(address string) (id string, ok bool)) (raft.Configuration, error) {
 	var conf raft.Configuration
+	if !utf8.Valid(data) {
+		return conf, errors.New("the file is not UTF-8")
+	}
 	var entries []json.RawMessage
 	if err := json.Unmarshal(data, &entries); err != nil {
 		if found, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {

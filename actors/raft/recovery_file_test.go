@@ -111,6 +111,7 @@ func TestParsePeers(t *testing.T) {
 		{"empty_list", `[]`, "the file lists no servers"},
 		{"number", `[7]`, "entry 1: expected an address or an object with id, address and non_voter"},
 		{"no_id", `[{"address": "10.0.0.1:8300"}]`, "entry 1: missing id"},
+		{"latin1", "[{\"id\": \"\xfc\", \"address\": \"10.0.0.1:8300\"}]", "the file is not UTF-8"},
 		{"no_port", `[{"id": "a", "address": "10.0.0.1"}]`, "entry 1: the address is not host:port: address 10.0.0.1: missing port in address"},
 		{"id_twice", `[{"id": "a", "address": "10.0.0.1:8300"}, {"id": "a", "address": "10.0.0.2:8300"}]`, `entries 1 and 2 have the same ID "a"`},
 		{"address_twice", `[{"id": "a", "address": "10.0.0.1:8300"}, {"id": "b", "address": "10.0.0.1:8300"}]`, `entries 1 and 2 have the same address "10.0.0.1:8300"`},

@@ -18,23 +18,30 @@ func TestEncodings(t *testing.T) {
 	const (
 		keys, put  = `[{"key": "a", "value": "YjE="}]`, "PUT /v1/kv/a b1"
 		entry, set = `{"Kind": "service-defaults", "Name": "web"}`, `PUT /v1/config {"Kind":"service-defaults","Name":"web"`
+		policy     = "acl policy create -name=p -rules=@FILE"
 	)
 	for name, tt := range map[string]struct{ line, text, request, err string }{
 		"kv_import_mark":     {"kv import @FILE", mark8 + keys, put, ""},
 		"kv_import_utf16":    {"kv import @FILE", utf16(keys), put, ""},
-		"kv_import_latin1":   {"kv import @FILE", "[{\"key\": \"\xfc\"}]", "", "character 11 is not UTF-8 (byte 0xFC)"},
+		"kv_import_latin1":   {"kv import @FILE", "[{\"key\": \"\xfc\"}]", "", "line 1: invalid UTF-8"},
+		"kv_import_tree":     {"kv import @FILE", "{\"a\": \"\xfc\"}", "", "line 1: invalid UTF-8"},
+		"kv_import_yaml":     {"kv import @FILE", "a: Z\xfcrich", "", "save the file as UTF-8"},
+		"kv_import_no_mark":  {"kv import @FILE", utf16("a: b1")[2:], "", "control characters"},
+		"policy_mac":         {policy, "# ü\racl = \"read\"", `PUT /v1/acl/policy {"ID":"","Name":"p","Description":"","Rules":"# ü\nacl`, ""},
+		"policy_latin1":      {policy, "key \"\xfc\" { policy = \"deny\" }", "", "save the file as UTF-8"},
+		"policy_no_mark":     {policy, utf16(`acl = "read"`)[2:], "", "save the file as UTF-8"},
 		"kv_put_base64":      {"kv put -base64 a @FILE", mark8 + "YjE=\r\n", put, ""},
 		"kv_put_binary":      {"kv put a @FILE", mark16 + "\xfc", "PUT /v1/kv/a " + mark16 + "\xfc", ""},
 		"config_write_mark":  {"config write FILE", mark8 + entry, set, ""},
 		"config_write_utf16": {"config write FILE", utf16("Kind = \"service-defaults\"\r\nName = \"web\"\r\n"), set, ""},
-		"config_write_other": {"config write FILE", "Kind = \"service-defaults\"\nName = \"\xfc\"", "", "file:2: character 9 is not UTF-8 (byte 0xFC)"},
+		"config_write_other": {"config write FILE", "Kind = \"service-defaults\"\nName = \"\xfc\"", "", "file:2: invalid HCL: illegal UTF-8"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "file")
 			if err := os.WriteFile(path, []byte(tt.text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			agent := &clitest.Agent{Answers: map[string]string{"PUT /v1/kv/a": "true", "PUT /v1/config": "true"}}
+			agent := &clitest.Agent{Answers: map[string]string{"PUT /v1/kv/a": "true", "PUT /v1/config": "true", "PUT /v1/acl/policy": "{}"}}
 			server := httptest.NewServer(agent)
 			defer server.Close()
 			t.Setenv("CONSUL_HTTP_ADDR", server.URL)

@@ -253,24 +253,30 @@ func TestReloadFromAPipe(t *testing.T) {
 func TestEncodings(t *testing.T) {
 	const hcl, json = "datacenter = \"dc7\"\r\nnode_meta { city = \"Zürich\" }\r\n", `{"datacenter": "dc7", "node_meta": {"city": "Zürich"}}`
 	dir := write(t, map[string]string{
-		"mark.hcl":    "\ufeff" + hcl,
-		"mark.json":   "\ufeff" + json,
-		"utf16.hcl":   utf16Text(hcl),
-		"utf16.json":  utf16Text(json),
-		"empty.json":  "\ufeff\r\n",
-		"latin1.hcl":  strings.ReplaceAll(hcl, "ü", "\xfc"),
-		"latin1.json": strings.ReplaceAll(json, "ü", "\xfc"),
+		"mark.hcl":     "\ufeff" + hcl,
+		"mark.json":    "\ufeff" + json,
+		"utf16.hcl":    utf16Text(hcl),
+		"utf16.json":   utf16Text(json),
+		"empty.json":   "\ufeff\r\n",
+		"mac.hcl":      "# comment\r" + strings.ReplaceAll(hcl, "\n", ""),
+		"no_mark.hcl":  utf16Text(hcl)[2:],
+		"no_mark.json": utf16Text(json)[2:],
+		"latin1.hcl":   strings.ReplaceAll(hcl, "ü", "\xfc"),
+		"latin1.json":  strings.ReplaceAll(json, "ü", "\xfc"),
 	})
-	for _, name := range []string{"mark.hcl", "mark.json", "utf16.hcl", "utf16.json"} {
+	for _, name := range []string{"mark.hcl", "mark.json", "utf16.hcl", "utf16.json", "mac.hcl"} {
 		rt := load(t, "-dev", "-config-file", filepath.Join(dir, name))
 		if rt.Datacenter != "dc7" || rt.NodeMeta["city"] != "Zürich" {
 			t.Errorf("%s: loaded datacenter %q, node_meta %q", name, rt.Datacenter, rt.NodeMeta)
 		}
 	}
 	load(t, "-dev", "-config-file", filepath.Join(dir, "empty.json"))
-	for name, line := range map[string]string{"latin1.hcl": "2", "latin1.json": "1"} {
+	for name, want := range map[string]string{
+		"latin1.hcl": ":2: invalid HCL: illegal UTF-8", "latin1.json": ":1: invalid JSON: invalid UTF-8",
+		"no_mark.hcl": ":1: invalid HCL: unexpected null", "no_mark.json": `:1: invalid JSON: invalid character '\x00'`,
+	} {
 		path := filepath.Join(dir, name)
-		if got := loadError(t, "-dev", "-config-file", path); !strings.HasPrefix(got, path+":"+line+": character ") || !strings.Contains(got, "save the file as UTF-8") {
+		if got := loadError(t, "-dev", "-config-file", path); !strings.HasPrefix(got, path+want) {
 			t.Errorf("error is %q", got)
 		}
 	}

@@ -2,7 +2,6 @@ package config
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -70,9 +69,10 @@ func parse(source, format string, data []byte) (*node, *Problem) {
 		return nil, &Problem{Source: source, Text: fmt.Sprintf("the file is larger than %d bytes; split it into several files", MaxFileSize)}
 	}
 	data, err := textfile.Decode(data)
-	if wrong := (*textfile.Error)(nil); errors.As(err, &wrong) {
-		return nil, &Problem{Source: source, Line: wrong.Line, Text: wrong.Text}
+	if err != nil {
+		return nil, &Problem{Source: source, Text: err.Error()}
 	}
+	data = textfile.UnixLines(data)
 	text := bytes.TrimSpace(data)
 	if len(text) == 0 {
 		return &node{line: 1, value: []member(nil)}, nil

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"unicode/utf8"
 )
 
 // jsonReader reads JSON token by token, to know the line of each value. Decoding into a map would lose the lines, and the
@@ -38,6 +39,9 @@ func parseJSON(data []byte) (*node, *Problem) {
 func (r *jsonReader) next() (jsontext.Token, error) {
 	t, err := r.dec.ReadToken()
 	if err == nil {
+		if !utf8.Valid(r.data[r.offset:r.dec.InputOffset()]) {
+			err = errors.New("invalid UTF-8; save the file as UTF-8")
+		}
 		r.moveTo(int(r.dec.InputOffset()))
 	}
 	return t, err

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
@@ -92,6 +93,8 @@ func readSecret(path string, getenv func(string) string) (string, error) {
 		return "", err
 	case value == "":
 		return "", fmt.Errorf("%s is empty", path)
+	case !utf8.ValidString(value):
+		return "", fmt.Errorf("%s is not valid UTF-8; save the file as UTF-8", path)
 	case strings.ContainsFunc(value, unicode.IsControl):
 		return "", fmt.Errorf("%s contains several lines or control characters; it must contain only the secret", path)
 	default:

@@ -66,7 +66,8 @@ func checkWatchable(path string, version envoyversion.Version) error {
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(textfile.PEM(text))) {
+	decoded, err := textfile.Decode(text)
+	if err != nil || !bytes.Equal(bytes.TrimSpace(text), bytes.TrimSpace(textfile.UnixLines(decoded))) {
 		return errors.New("it must be UTF-8 with Unix line endings and no byte order mark")
 	}
 	err = checkBundle(text)

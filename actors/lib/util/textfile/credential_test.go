@@ -10,9 +10,9 @@ import (
 func TestReadCredential(t *testing.T) {
 	const failed = "error"
 	for _, tt := range []struct{ content, credential, token string }{
-		{"\xef\xbb\xbfab\r\n", "ab\n", "ab"},
-		{"\xff\xfea\x00b\x00\r\x00\n\x00", "ab\n", "ab"},
-		{"M\xfcller\r\nab", "M\xfcller\r\nab", failed},
+		{"\xef\xbb\xbfab\r\n", "ab\r\n", "ab"},
+		{"\xff\xfea\x00b\x00\r\x00\n\x00", "ab\r\n", "ab"},
+		{"M\xfcller\r\nab", "M\xfcller\r\nab", "M\xfcller\r\nab"},
 		{strings.Repeat("a", MaxCredential+1), failed, failed},
 	} {
 		path := filepath.Join(t.TempDir(), "file")

@@ -1,14 +1,17 @@
 package acl
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 )
 
@@ -123,7 +126,10 @@ func aclText(value string) (string, error) {
 	if err != nil && strings.HasPrefix(value, "@") {
 		return "", fmt.Errorf("Failed to read file: %w", err)
 	}
-	return string(text), err
+	if !utf8.Valid(text) || bytes.ContainsRune(text, 0) {
+		return "", errors.New("the input is not UTF-8 text; save the file as UTF-8")
+	}
+	return string(textfile.UnixLines(text)), err
 }
 
 // aclDocument is aclText for rules and configurations. The name of a file without @ is an error:

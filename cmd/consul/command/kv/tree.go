@@ -22,7 +22,9 @@ func parseTree(data []byte) ([]*api.KVPair, error) {
 	if err != nil {
 		var yamlErr error
 		documents, yamlErr = parseYAMLTrees(data)
-		if e, ok := errors.AsType[*yaml.LoadError](yamlErr); ok {
+		if e, ok := errors.AsType[*yaml.LoadError](yamlErr); ok && e.Mark.Line == 0 { // the library cannot decode the text
+			yamlErr = fmt.Errorf("%s; save the file as UTF-8 text", e.Message)
+		} else if ok {
 			yamlErr = fmt.Errorf("line %d: %s", e.Mark.Line, e.Message)
 		}
 		switch {
