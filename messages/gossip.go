@@ -141,7 +141,7 @@ func (m Member) Server() (Server, bool) {
 		Version:    build,
 		NonVoter:   has("nonvoter") || has("read_replica"),
 		TLS:        has("use_tls"),
-		Consul:     has("ft_fs") && !has(OwnTag), // earlier releases of this program have neither tag
+		Consul:     has("ft_fs") && !has(OwnTag),
 		Cluster:    m.Tags[ClusterTag],
 		Primary:    m.Tags[PrimaryTag],
 	}, true

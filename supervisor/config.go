@@ -95,11 +95,8 @@ type Config struct {
 	// Rights returns what a caller may do. Optional: every known caller may do everything.
 	Rights func(acl.Caller) acl.Rights
 
-	// Reload reads the configuration again. It runs on its own goroutine. Its definitions
-	// are applied completely or not at all. Optional.
-	Reload func() (*messages.Reconfigure, messages.ReloadReport, error)
-	// ReloadContext replaces Reload for a source that can hang. Calls never overlap, so it should return when its context is canceled,
-	// which happens if it keeps a later reload waiting. Optional.
+	// ReloadContext reads the configuration again, on its own goroutine. Its definitions are applied completely or not at all. Calls
+	// never overlap, so it should return when its context is canceled, which happens if it keeps a later reload waiting. Optional.
 	ReloadContext func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error)
 
 	// WatchFiles returns the configuration files whose changes lead to a reload. It is called on

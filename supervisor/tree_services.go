@@ -176,9 +176,6 @@ const definitionsBudget = 30 * time.Second
 // read.
 func (b *builder) reload() func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error) {
 	read := b.cfg.ReloadContext
-	if read == nil && b.cfg.Reload != nil {
-		read = func(context.Context) (*messages.Reconfigure, messages.ReloadReport, error) { return b.cfg.Reload() }
-	}
 	if read == nil {
 		return nil
 	}

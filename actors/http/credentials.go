@@ -48,13 +48,13 @@ var (
 	}, replyAsJSON)
 )
 
-// credentialsRoute returns the handler for an operation that older servers do not know.
+// credentialsRoute returns the handler for an operation that Consul's servers do not know.
 func credentialsRoute[A, R any](do *dispatch.Operation[A, R], args func(*request, *A) error, show func(*request, *R) (*answer, error)) handler {
 	return func(r *request) (*answer, error) {
 		response, err := operation[A, R]{do: do, args: args, show: show}.handle(r)
 		if wire.IsUnknownMethod(err) {
 			return nil, newError(http.StatusNotImplemented,
-				"A server runs HashiCorp Consul or an earlier release, which cannot manage credentials: upgrade all servers first")
+				"A server runs HashiCorp Consul, which cannot manage credentials: upgrade all servers first")
 		}
 		return response, err
 	}
@@ -70,9 +70,6 @@ func joinTokenArgs(r *request, args *credentialrpc.CreateTokenRequest) (err erro
 	args.Datacenter, args.Server, args.Description, args.MaxUses = r.datacenter(), body.Server, body.Description, body.MaxUses
 	if args.TTL, err = optionalTTL("TTL", body.TTL); err == nil {
 		args.FailedTTL, err = optionalTTL("FailedTTL", body.FailedTTL)
-	}
-	if err == nil && args.FailedTTL > 0 {
-		err = operations.AdmitEphemeral(r.access())
 	}
 	return err
 }

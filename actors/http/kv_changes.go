@@ -28,7 +28,7 @@ var kvChangesQuery = query[wire.KeyChangesRequest, wire.IndexedKeyChanges]{
 func kvChanges(r *request) (*answer, error) {
 	response, err := kvChangesQuery.handle(r)
 	if wire.IsUnknownMethod(err) {
-		return nil, newError(http.StatusNotImplemented, "A server runs HashiCorp Consul or a release before 0.7.0, and cannot list changes: upgrade all servers, or read the whole prefix")
+		return nil, newError(http.StatusNotImplemented, "A server runs HashiCorp Consul, and cannot list changes: upgrade all servers, or read the whole prefix")
 	}
 	return response, err
 }

@@ -52,24 +52,16 @@ func TestKeyChangesAtAnOlderServer(t *testing.T) {
 	}
 }
 
-// TestIntentionsWithIDsAtOtherServers checks which methods a client agent calls. Consul keeps IDs and metadata only in Intention.Apply,
-// which 0.1.0 lacks.
+// TestIntentionsWithIDsAtOtherServers checks which methods a client agent calls. Consul keeps IDs and metadata only in Intention.Apply.
 func TestIntentionsWithIDsAtOtherServers(t *testing.T) {
 	const id = "/aaaaaaaa-0000-4000-8000-000000000000"
 	s := newTestAgent(t)
-	for _, tt := range []struct{ method, path, lacks, want string }{
-		{"POST", "", "", "Intention.Apply"},
-		{"PUT", id, "", "Intention.Apply"},
-		{"DELETE", id, "", "Intention.Apply"},
-		{"POST", "", "Intention.Apply", "ConfigEntry.Apply"},
-	} {
+	for _, tt := range []struct{ method, path string }{{"POST", ""}, {"PUT", id}, {"DELETE", id}} {
 		var last string
 		s.cfg.Invoker = dispatch.New(dispatch.Config{
 			Datacenter: "dc1", Client: true, View: s.fsm.View, Status: &s.status, Routes: oneServer(),
 			Call: func(_ context.Context, _, method string, _ wire.Request, reply any) error {
-				if last = method; method == tt.lacks {
-					return wire.RemoteError("rpc: can't find method " + method)
-				}
+				last = method
 				if written, ok := reply.(*bool); ok {
 					*written = true
 				}
@@ -77,7 +69,7 @@ func TestIntentionsWithIDsAtOtherServers(t *testing.T) {
 			},
 		})
 		got := call(s.api(t), tt.method, "/v1/connect/intentions"+tt.path, `{"SourceName":"a","DestinationName":"b","Action":"deny","Meta":{"k":"v"}}`)
-		if got.Code != http.StatusOK || last != tt.want {
+		if got.Code != http.StatusOK || last != "Intention.Apply" {
 			t.Errorf("%+v: called %s: %d %s", tt, last, got.Code, got.Body)
 		}
 	}

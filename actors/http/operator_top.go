@@ -29,5 +29,5 @@ func operatorTop(r *request) (*answer, error) {
 
 func errOlderServerOnPath() error {
 	return newError(http.StatusNotImplemented,
-		"The request passed through a server that runs HashiCorp Consul or an earlier release: query an upgraded agent in the target datacenter")
+		"The request passed through a server that runs HashiCorp Consul: query an upgraded agent in the target datacenter")
 }

@@ -16,7 +16,7 @@ func connectTraffic(r *request) (*answer, error) {
 	ans, err := operation[trafficrpc.Query, trafficrpc.Response]{do: operations.Traffic, args: trafficArgs, show: showTraffic}.handle(r)
 	if wire.IsUnknownMethod(err) {
 		return nil, newError(http.StatusNotImplemented,
-			"A server runs HashiCorp Consul or an earlier release, which does not collect traffic figures: upgrade the servers")
+			"A server runs HashiCorp Consul, which does not collect traffic figures: upgrade the servers")
 	}
 	return ans, err
 }

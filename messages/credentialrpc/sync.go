@@ -41,7 +41,7 @@ type SyncRequest struct {
 
 	// An ephemeral node sends these with its join token. Cert is its last certificate, which proves that it has had the name.
 	Cert, Cluster string
-	CanReturn     bool // the agent can enroll again by itself, unlike release 0.5.0
+	CanReturn     bool // always true; without it, a leader that runs 0.9.0 rejects a token for ephemeral nodes
 
 	Applied string // the Version of the bundle that the agent uses and has saved; empty: not reported
 	CSR     string // PEM; empty: the agent needs no certificate. Only its public key is used

@@ -47,7 +47,7 @@ type Proxy struct{ Node, ID string }
 // Receipt is the response to a Report.
 type Receipt struct {
 	Interval time.Duration // the delay that the leader wants between reports
-	Store    uint64        // identifies the leader's figures, which start empty in each term; 0 from release 0.5.0
+	Store    uint64        // identifies the leader's figures, which start empty in each term
 	Rejected []string      // the first few services for which the agent may not report
 }
 

@@ -40,7 +40,7 @@ const MaxPeerMessage = 50 << 20
 
 // PeerHeartbeat shows that the sender is alive.
 type PeerHeartbeat struct {
-	MaxMessage int // the size of the largest message that the sender accepts; 0 from Consul and earlier releases
+	MaxMessage int // the size of the largest message that the sender accepts; 0 from Consul
 }
 
 // PeerMessageSkipped is the error for a message that was too large to read. The stream continues with the next message.

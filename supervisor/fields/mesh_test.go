@@ -305,7 +305,7 @@ func withoutRenewals(snap *proxy.Snapshot) *proxy.Snapshot {
 		u.Targets = map[string]*proxy.Target{}
 		for id, t := range original.Targets {
 			u.Targets[id] = new(*t)
-			u.Targets[id].Renewals, u.Targets[id].GatewaysInformed = 0, false
+			u.Targets[id].Renewals = 0
 		}
 		next.Upstreams = append(next.Upstreams, &u)
 	}

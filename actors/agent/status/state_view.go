@@ -321,7 +321,7 @@ func (v *view) addCoverage() {
 	case v.serversSilent:
 		c.Cause = condition.NoServers
 	default:
-		c.Detail = "the leader is unreachable, or runs Consul or an earlier release"
+		c.Detail = "the leader is unreachable, or runs Consul"
 	}
 	v.add("", c)
 }

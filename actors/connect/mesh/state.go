@@ -78,10 +78,7 @@ func (res *watchResults) buildSnapshot(s settings, key proxyKey) *proxy.Snapshot
 	}
 	if entry != nil {
 		snap.Mesh, _ = wire.PlainEntry(entry.Entry).(*api.MeshConfigEntry)
-		snap.Curves = cached(res, entry, func() curves.Mesh {
-			given, _ := curves.Of(entry.Entry)
-			return given.Usable()
-		})
+		snap.Curves = cached(res, entry, func() curves.Mesh { return curves.Of(entry.Entry).Usable() })
 	}
 	switch snap.Service.Kind {
 	case wire.ServiceKindConnectProxy:

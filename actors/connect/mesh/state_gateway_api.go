@@ -72,11 +72,10 @@ func (res *watchResults) namedCallers(targets map[string]bool) map[string][]stri
 }
 
 // apiNames returns the DNS names of a gateway's mesh certificate. Clients see it on a TLS listener that has no other certificate.
-// A built-in proxy of 0.4.0 also presents it for a name that none of several certificates has.
 func apiNames(g *proxy.API) string {
 	var names []string
 	for _, l := range g.Entry.Listeners {
-		if (len(l.TLS.Certificates) > 1 || g.Entry.TLS.Enabled) && l.Hostname != "" {
+		if g.Entry.TLS.Enabled && l.Hostname != "" {
 			names = append(names, l.Hostname)
 		}
 	}

@@ -121,7 +121,7 @@ func (res *watchResults) throughGateways(t *proxy.Target, datacenter string, onl
 	t.LastResort = t.LastResort || !t.Gateways.AnyHealthy(false)
 	if generation := t.Generation(onlyPassing); generation != "" {
 		if renewals := need[int](res, renewalsOf{generation}); renewals != nil {
-			t.Renewals, t.GatewaysInformed = *renewals, *renewals > 0
+			t.Renewals = *renewals
 		}
 	}
 }

@@ -57,13 +57,13 @@ func TestLargeService(t *testing.T) {
 }
 
 func TestRemoteLimit(t *testing.T) {
-	consul, earlier := &wire.PeerMessage{Request: &wire.PeerRequest{}}, &wire.PeerMessage{Heartbeat: &wire.PeerHeartbeat{}}
+	consul := &wire.PeerMessage{Request: &wire.PeerRequest{}}
 	for _, tt := range []struct {
 		first *wire.PeerMessage
 		dials bool
 		want  int
 	}{
-		{consul, true, 8 << 20}, {consul, false, 50 << 20}, {earlier, true, 8 << 20}, {earlier, false, 4 << 20},
+		{consul, true, 8 << 20}, {consul, false, 50 << 20},
 		{&wire.PeerMessage{Heartbeat: &wire.PeerHeartbeat{MaxMessage: 1 << 30}}, true, 50 << 20},
 	} {
 		if got := remoteOf(tt.first, tt.dials).maxMessage; got != tt.want {

@@ -9,12 +9,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// The largest messages that peers accept if they do not announce a limit, in bytes. A larger one would close the stream, again
-// after each reconnect, so it is not sent.
-const (
-	legacyDialerLimit   = 8 << 20 // Consul 1.16, and earlier releases of this agent
-	legacyAcceptorLimit = 4 << 20 // earlier releases of this agent
-)
+// legacyDialerLimit is the largest message that a dialer accepts if it announces no limit, as Consul 1.16 does. A larger one would
+// close the stream, again after each reconnect, so it is not sent.
+const legacyDialerLimit = 8 << 20
 
 // remote describes the software at the other end of a stream.
 type remote struct {
@@ -30,8 +27,6 @@ func remoteOf(first *wire.PeerMessage, peerDials bool) remote {
 		r.maxMessage = min(first.Heartbeat.MaxMessage, wire.MaxPeerMessage)
 	case peerDials:
 		r.maxMessage = legacyDialerLimit
-	case !r.consul:
-		r.maxMessage = legacyAcceptorLimit
 	}
 	return r
 }

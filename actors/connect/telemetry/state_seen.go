@@ -84,7 +84,7 @@ func (all *sightings) receivedBy(store uint64) {
 	if store != all.store {
 		all.store = store
 		for _, s := range all.services {
-			s.due = store != 0
+			s.due = true
 		}
 	}
 }

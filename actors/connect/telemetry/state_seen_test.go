@@ -21,7 +21,7 @@ func TestSightingsAreSentOnce(t *testing.T) {
 	for _, tt := range []struct {
 		store uint64
 		want  bool
-	}{{0, false}, {1, true}, {1, false}, {2, true}, {0, false}, {2, true}} {
+	}{{0, false}, {1, true}, {1, false}, {2, true}, {2, false}} {
 		p.buffer.seen.receivedBy(tt.store)
 		p.wait(heartbeat)
 		p.buffer.record(recordOf("web"), p.now)

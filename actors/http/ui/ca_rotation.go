@@ -65,7 +65,7 @@ func rotateRoot(r *pageRequest) (string, error) {
 		return "", &Problem{Status: http.StatusConflict, Title: failed, Text: rotationReason(err)}
 	case wire.IsUnknownMethod(err):
 		return "", &Problem{
-			Status: http.StatusNotImplemented, Title: failed, Text: "The leader runs HashiCorp Consul or an earlier release.",
+			Status: http.StatusNotImplemented, Title: failed, Text: "The leader runs HashiCorp Consul.",
 			Remedy: "Upgrade the servers, or set a new PrivateKey with:", Code: "consul connect ca set-config",
 		}
 	default:

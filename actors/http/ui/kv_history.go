@@ -96,7 +96,7 @@ func contentAt(v *wire.KeyVersion) content { return content{v.Value, v.Flags} }
 // withoutHistory explains the error of servers that keep no history.
 func withoutHistory(err error) error {
 	if wire.IsUnknownMethod(err) {
-		return &Problem{Status: http.StatusNotImplemented, Title: "The servers keep no history", Text: "They run HashiCorp Consul or an earlier release."}
+		return &Problem{Status: http.StatusNotImplemented, Title: "The servers keep no history", Text: "They run HashiCorp Consul."}
 	}
 	return err
 }

@@ -278,7 +278,7 @@ func TestRotationPage(t *testing.T) {
 	if got := post(h, page, filledIn(text)); got.Code != http.StatusSeeOther || len(f.writes) != 1 || !strings.HasPrefix(f.writes[0], "/v1/connect/ca/rotate") {
 		t.Errorf("status %d, and the writes %q", got.Code, f.writes)
 	}
-	for answer, want := range map[string]string{"409 cannot rotate the root: wait for dc2": "Wait for dc2.", "500 rpc: can't find method ConnectCA.Rotate": "an earlier release"} {
+	for answer, want := range map[string]string{"409 cannot rotate the root: wait for dc2": "Wait for dc2.", "500 rpc: can't find method ConnectCA.Rotate": "runs HashiCorp Consul"} {
 		f.answers["/v1/connect/ca/rotate"] = answer
 		shows(t, post(handler(f.fakeAPI), page, filledIn(text)).Body.String(), answer, "The root was not rotated|"+want)
 	}

@@ -35,7 +35,7 @@ type link struct {
 
 // noMap explains that the servers are Consul's.
 var noMap = &Problem{
-	Status: http.StatusNotImplemented, Title: "The servers do not support the mesh map", Text: "The server that responded runs HashiCorp Consul or an earlier release.",
+	Status: http.StatusNotImplemented, Title: "The servers do not support the mesh map", Text: "The server that responded runs HashiCorp Consul.",
 	Remedy: "Intentions, routing, certificates, peers and config entries are still available.",
 }
 

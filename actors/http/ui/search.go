@@ -55,7 +55,7 @@ func searchAll(r *pageRequest) (any, error) {
 	if view.Text != "" {
 		switch err := r.read(&groups, "/v1/internal/ui/search", "", "text", view.Text, "limit", strconv.Itoa(limit)); {
 		case wire.IsUnknownMethod(err):
-			view.Failure = "Global search is unavailable: the servers run HashiCorp Consul or an earlier release. Use the search on each list instead."
+			view.Failure = "Global search is unavailable: the servers run HashiCorp Consul. Use the search on each list instead."
 		case err != nil:
 			return nil, err
 		}

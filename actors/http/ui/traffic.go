@@ -76,7 +76,7 @@ func (r *pageRequest) readTraffic(window time.Duration, params ...string) *traff
 func whyUnmeasured(err error) (reason string, permanent bool) {
 	var e *apiError
 	if notFound(err) || wire.IsUnknownMethod(err) || errors.As(err, &e) && e.status == http.StatusNotImplemented {
-		return "The leader runs HashiCorp Consul or an earlier release, which does not collect traffic figures.", true
+		return "The leader runs HashiCorp Consul, which does not collect traffic figures.", true
 	}
 	if errors.Is(err, errNoTraffic) {
 		return "The service mesh is disabled on the leader: set connect.enabled on the servers.", true

@@ -17,7 +17,7 @@ func TestTrafficNeverFailsThePage(t *testing.T) {
 		poll     time.Duration
 	}{
 		{telemetry.Summary{Coverage: []telemetry.Coverage{{Service: "web", Proxies: 1, Reporting: 1}}}, "", trafficRefresh},
-		{"500 rpc: can't find method Traffic.Get", "earlier release", maxWait},
+		{"500 rpc: can't find method Traffic.Get", "runs HashiCorp Consul", maxWait},
 		{"403 Endpoint is blocked by agent configuration", "This endpoint is blocked", maxWait},
 		{"500 No cluster leader", "no leader", trafficRefresh},
 	} {

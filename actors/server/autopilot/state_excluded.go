@@ -62,7 +62,7 @@ func (s *situation) whyExcluded(m *poolServer, problems []string) string {
 	case s.pool.byID[m.ID] == nil:
 		why = "its credentials are revoked or it has no node ID; stop it"
 	case answer.knowsNoTokens():
-		why = "its release cannot report its peer set without ACL tokens; upgrade it"
+		why = "it cannot report its peer set, because it has not received the ACL tokens; restart it"
 	case answer.led:
 		why = "it follows another cluster's leader"
 	case answer.starting():

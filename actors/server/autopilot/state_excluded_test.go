@@ -17,7 +17,7 @@ func TestExcludedServerIsACondition(t *testing.T) {
 	for want, answer := range map[string]peerSetAnswer{
 		"has not started":  {err: messages.ErrUnavailable},
 		"its own peer set": {peers: peers("d")},
-		"upgrade it":       noTokens.explainedBy(messages.Server{}, stats{term: 1, index: 1}, "", false),
+		"restart it":       noTokens.explainedBy(messages.Server{}, stats{term: 1, index: 1}, "", false),
 		"read its log":     noTokens.explainedBy(messages.Server{}, stats{err: errors.New("the server is starting or stopping")}, "", false),
 	} {
 		pool := &messages.PoolView{Members: live("abcd")}

@@ -92,7 +92,7 @@ func (s *situation) hasUnaskedNewcomer() bool {
 // two were joined, the side with the greater term would win, and the data of the other
 // side would be lost.
 //
-// A former voter of an earlier release that knows no tokens may join, too: it has left and come back with its log,
+// A former voter that knows no tokens may join, too: it has left and come back with its log,
 // and reads the tokens in it only when there is a leader. So may a former voter that needs a leader to answer.
 func (s *situation) mayJoin(id string) bool {
 	if s.newcomerPeers == nil {
@@ -134,9 +134,9 @@ func (s *situation) outnumbered() bool {
 	return false
 }
 
-// ignoresClusterID reports whether a member is a running client agent of Consul or of a release before 0.6.0.
+// ignoresClusterID reports whether a member is a running client agent of Consul.
 func ignoresClusterID(m messages.Member) bool {
-	return m.Status == messages.MemberAlive && m.Tags["role"] == "node" && compareVersions(m.Tags[messages.VersionTag], "0.6.0-dev") < 0
+	return m.Status == messages.MemberAlive && m.Tags["role"] == "node" && m.Tags[messages.VersionTag] == ""
 }
 
 // newcomerProblems returns why newcomers are not added. Each text names both sides.

@@ -93,7 +93,7 @@ func TestSmallerClusterGivesUpOnlyIfAgentsCouldConfuseThem(t *testing.T) {
 		foreign       bool
 		clientVersion string
 		want          bool
-	}{{false, "0.6.0", true}, {true, "", true}, {true, "0.5.0-dev", true}, {true, "0.6.0-dev", false}, {true, "0.10.1", false}} {
+	}{{false, "0.9.0", true}, {true, "", true}, {true, "0.9.0-dev", false}, {true, "0.10.1", false}} {
 		s := setup{peers: "a", members: live("abc")}.situation()
 		s.members = with("abc", server("x", alive, withTag("role", "node"), withTag(messages.VersionTag, tt.clientVersion)))
 		s.newcomerPeers = map[string]peerSetAnswer{"bb": {peers: peers("b c"), foreign: tt.foreign}}

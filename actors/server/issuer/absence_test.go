@@ -1,8 +1,6 @@
 package issuer
 
 import (
-	"context"
-	"crypto/tls"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -285,23 +283,6 @@ func TestEphemeralNodeWithoutAValidToken(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestOldAgentCannotBeEphemeral(t *testing.T) {
-	inWorld(t, func(w *world) {
-		m := w.newMachine("web", false)
-		dial := m.agent.Dial
-		m.agent.Dial = func(address string, conf *tls.Config) enroll.Call {
-			return func(ctx context.Context, r *credentialrpc.SyncRequest, reply *credentialrpc.SyncResponse) error {
-				r.CanReturn = false
-				return dial(address, conf)(ctx, r, reply)
-			}
-		}
-		if err := w.tryJoin(m, w.ephemeralToken()); !enroll.IsFinal(err) {
-			w.Errorf("with an ephemeral token: %v", err)
-		}
-		w.ok(w.tryJoin(m, w.token(false)))
-	})
 }
 
 func TestRemovedEphemeralNodeDoesNotReturn(t *testing.T) {

@@ -22,7 +22,7 @@ func LogOverrides(log *zap.Logger, view *state.View, defaultDeny bool) {
 	for _, o := range found[:min(len(found), maxLoggedOverrides)] {
 		pairs = append(pairs, o.Pair())
 	}
-	log.Named("consul").Warn("for these pairs, the intention '* => DESTINATION' overrides 'SOURCE => *'; Consul and earlier versions made Envoy apply both. "+
+	log.Named("consul").Warn("for these pairs, the intention '* => DESTINATION' overrides 'SOURCE => *'; Consul made Envoy apply both. "+
 		"Create an intention for a pair to decide it explicitly; `consul operator migrate check` lists them all",
 		zap.Strings("pairs", pairs), zap.Int("count", len(found)))
 }

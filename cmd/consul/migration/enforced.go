@@ -9,7 +9,6 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/mesh/apigateway"
 	"github.com/actor-consul/consul/actors/lib/mesh/extension"
 	"github.com/actor-consul/consul/cmd/consul/version"
 )
@@ -27,7 +26,6 @@ type enforcedEntry struct {
 	}
 	EnvoyExtensions []api.EnvoyExtension
 
-	TLS       api.GatewayTLSConfig
 	Listeners []api.APIGatewayListener
 
 	Rules []struct {
@@ -47,7 +45,7 @@ func reportEnforced(c *cluster, byKind map[string][]json.RawMessage) map[string]
 		for _, text := range byKind[kind] {
 			var e enforcedEntry
 			if err := json.Unmarshal(text, &e); err != nil {
-				c.add(Unchecked, kind+" "+e.Name, "the entry cannot be read: "+err.Error(), "check its extensions, TLS and JWT settings by hand")
+				c.add(Unchecked, kind+" "+e.Name, "the entry cannot be read: "+err.Error(), "check its extensions and JWT settings by hand")
 				continue
 			}
 			switch subject := kind + " " + e.Name; kind {
@@ -128,18 +126,11 @@ func reportExtensions(c *cluster, entry string, e *enforcedEntry, tcp bool) {
 }
 
 func reportGateway(c *cluster, entry string, e *enforcedEntry) {
-	var plain, jwt []string
+	var jwt []string
 	for _, l := range e.Listeners {
-		if len(l.TLS.Certificates) == 0 && apigateway.TLSOf(&api.APIGatewayConfigEntry{TLS: e.TLS}, &l).Enabled {
-			plain = append(plain, l.Name)
-		}
 		if l.Default != nil && l.Default.JWT != nil || l.Override != nil && l.Override.JWT != nil {
 			jwt = append(jwt, l.Name)
 		}
-	}
-	if len(plain) > 0 {
-		c.warn(entry+": TLS.Enabled or TLS.SDS on the listeners "+some(plain), "they accept only TLS. Earlier versions of actor-consul served them without TLS",
-			"switch their clients to TLS when the gateway is upgraded, or remove the setting")
 	}
 	if len(jwt) > 0 {
 		c.warn(entry+": JWT policies on the listeners "+some(jwt), jwtEffect, jwtAdvice)

@@ -14,8 +14,6 @@ func TestSettingsThatCutTraffic(t *testing.T) {
 		{"service-defaults", `"EnvoyExtensions":[{"Name":"builtin/lua"}]`, ""},
 		{"proxy-defaults", lua, "differs required extension builtin/lua"},
 		{"proxy-defaults", `"Config":{"envoy_public_listener_json":"{}"}`, "differs envoy_public_listener_json"},
-		{"api-gateway", `"TLS":{"Enabled":true},"Listeners":[{"Name":"a"},{"Name":"b","TLS":{"Certificates":[{}]}}]`, "differs TLS.Enabled or TLS.SDS on the listeners a"},
-		{"api-gateway", `"Listeners":[{"Name":"a"},{"Name":"b","TLS":{"SDS":{"CertResource":"c"}}}]`, "differs TLS.Enabled or TLS.SDS on the listeners b"},
 		{"api-gateway", `"Listeners":[{"Name":"a","Default":{"JWT":{}}}]`, "differs JWT policies on the listeners a"},
 		{"api-gateway", `"Listeners":[{"Name":"a"}]`, ""},
 		{"http-route", `"Rules":[{"Filters":{"JWT":{}}},{"Filters":{"JWT":{}}}]`, "differs JWT filters"},

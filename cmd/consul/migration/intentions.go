@@ -72,7 +72,7 @@ func reportOverride(c *cluster, o mesh.Override) {
 	if o.Restricts {
 		outcome, change = Blocks, "Under default deny, Envoy will deny traffic that it admitted"
 	}
-	c.add(outcome, "intentions: "+o.Pair(), fmt.Sprintf("%s takes precedence over %s. %s with Consul or an earlier version", o.By, o.Ignored, change),
+	c.add(outcome, "intentions: "+o.Pair(), fmt.Sprintf("%s takes precedence over %s. %s with Consul", o.By, o.Ignored, change),
 		fmt.Sprintf("add the source %s to the service-intentions entry of %s, with the access that it should have", o.Ignored.Source(), o.By.DestinationName))
 }
 

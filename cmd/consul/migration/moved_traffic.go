@@ -46,7 +46,7 @@ func reportGatewayChains(c *cluster, byKind map[string][]json.RawMessage, affect
 		if len(routed) > 0 {
 			affected[api.HTTPRoute], affected[api.ServiceRouter] = true, true
 			c.warn("http-route "+name+": the service-router of "+some(sorted(routed)),
-				"it also applies to the API gateway's requests. Consul 1.16 and actor-consul 0.4.0 ignore it there",
+				"it also applies to the API gateway's requests. Consul 1.16 ignores it there",
 				"check that external clients may reach the router's destinations, and that intentions allow the gateway to call them")
 		}
 		if len(weighted) > 0 {

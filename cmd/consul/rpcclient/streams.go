@@ -34,7 +34,7 @@ func (c *Client) Leave(force bool, progress func(agentrpc.LeaveRecord)) error {
 }
 
 // ErrNoLogFilter is the error for an agent that would ignore a log filter.
-var ErrNoLogFilter = errors.New("the agent cannot filter its log, because it runs Consul or a release before 0.8.0; upgrade it, or omit -filter")
+var ErrNoLogFilter = errors.New("the agent cannot filter its log, because it runs Consul; upgrade it, or omit -filter")
 
 // Monitor calls line for the recent lines of the agent's log, and then for each new line. It
 // returns nil when ctx ends, and an error when the agent ends. level is the lowest level,

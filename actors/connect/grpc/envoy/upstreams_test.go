@@ -117,7 +117,7 @@ func TestOnlyHTTP2ConnectionsAreRenewed(t *testing.T) {
 		target := u.Targets["db.default.default.dc1"]
 		u.Chain.Protocol, target.Gateways = protocol, target.Instances
 		before := outgoing(t, sidecarOf(u), Endpoint)[cluster]
-		target.Renewals, target.GatewaysInformed = 1, true
+		target.Renewals = 1
 		after := outgoing(t, sidecarOf(u), Endpoint)[cluster]
 		if renewed := before != after; renewed != want {
 			t.Errorf("%s: a renewal changes %s to %s", protocol, before, after)

@@ -95,7 +95,7 @@ var (
 	})
 	Incomplete = define(Definition{
 		Cause: "status-incomplete", Severity: statusrpc.Warning, Summary: "Other agents may have problems that are not listed",
-		Remedy: []statusrpc.Step{{Text: "Resolve any other problems, and try again. The full list needs a leader that runs 0.5.0 or later."}},
+		Remedy: []statusrpc.Step{{Text: "Resolve any other problems, and try again. The full list needs a leader that does not run HashiCorp Consul."}},
 	})
 )
 

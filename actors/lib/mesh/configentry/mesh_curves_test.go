@@ -30,7 +30,7 @@ func TestCurvesSurviveTheLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, _ := curves.Of(again)
+	got := curves.Of(again)
 	plain := wire.PlainEntry(again).(*api.MeshConfigEntry)
 	if !slices.Equal(got.Incoming, []string{"X25519MLKEM768", "X25519"}) || got.Outgoing != nil || plain.TLS.Incoming.TLSMinVersion != "TLSv1_3" || plain.TLS.Outgoing != nil || plain.Meta["a"] != "b" {
 		t.Errorf("the entry is %s", text)

@@ -2,7 +2,6 @@
 package curves
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -33,20 +32,11 @@ func IDs[ID ~uint16](names []string) (all []ID) {
 	return all
 }
 
-// FromJSON returns the curves in the JSON form of a mesh entry.
-func FromJSON(text []byte) (Mesh, error) {
-	var e api.MeshConfigEntry
-	if err := json.Unmarshal(text, &e); err != nil {
-		return Mesh{}, err
-	}
-	return Of(&e)
-}
-
-// Of returns the curves of a mesh entry, which may be nil. The error is always nil.
-func Of(e wire.ConfigEntry) (m Mesh, _ error) {
+// Of returns the curves of a mesh entry, which may be nil.
+func Of(e wire.ConfigEntry) (m Mesh) {
 	mesh, _ := wire.PlainEntry(e).(*api.MeshConfigEntry)
 	if mesh == nil || mesh.TLS == nil {
-		return m, nil
+		return m
 	}
 	if mesh.TLS.Incoming != nil {
 		m.Incoming = mesh.TLS.Incoming.ECDHCurves
@@ -54,26 +44,7 @@ func Of(e wire.ConfigEntry) (m Mesh, _ error) {
 	if mesh.TLS.Outgoing != nil {
 		m.Outgoing = mesh.TLS.Outgoing.ECDHCurves
 	}
-	return m, nil
-}
-
-// AddTo returns a mesh entry with the curves, in those directions that it has. The error is always nil.
-func (m Mesh) AddTo(plain *api.MeshConfigEntry) (wire.ConfigEntry, error) {
-	if plain.TLS == nil || len(m.Incoming)+len(m.Outgoing) == 0 {
-		return plain, nil
-	}
-	entry := *plain
-	entry.TLS = &api.MeshTLSConfig{Incoming: with(plain.TLS.Incoming, m.Incoming), Outgoing: with(plain.TLS.Outgoing, m.Outgoing)}
-	return &entry, nil
-}
-
-func with(direction *api.MeshDirectionalTLSConfig, curves []string) *api.MeshDirectionalTLSConfig {
-	if direction == nil {
-		return nil
-	}
-	changed := *direction
-	changed.ECDHCurves = curves
-	return &changed
+	return m
 }
 
 // Usable returns the curves without duplicates and unknown names, which Envoy would NACK.

@@ -18,7 +18,26 @@ func HashesSource(lb *api.LoadBalancer) bool {
 // Generation changes whenever a proxy must stop reusing its HTTP connections through the target's mesh gateways, and is "" without
 // gateways. A gateway picks an instance once for each connection, so the value depends on the healthy instances. It also changes with
 // each renewal, because a gateway that lags behind the proxy sends new connections to the previous instances.
-func (t *Target) Generation(onlyPassing bool) string { return t.fingerprint(true, onlyPassing) }
+func (t *Target) Generation(onlyPassing bool) string {
+	if t.Gateways == nil || t.Instances == nil {
+		return ""
+	}
+	type key struct{ onlyPassing bool }
+	sum := Derive(&t.Instances.Derived, key{onlyPassing}, func() (sum uint64) {
+		for i := range t.Instances.Nodes {
+			n := &t.Instances.Nodes[i]
+			if healthy, _ := HealthOf(n, onlyPassing); healthy {
+				hash := sha256.Sum256([]byte(HostPort(AddressOf(n, n.Node.Datacenter))))
+				sum += binary.BigEndian.Uint64(hash[:]) // independent of the order
+			}
+		}
+		return sum
+	})
+	if sum == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%x-%d", sum, t.Renewals)
+}
 
 // GatewayConnectionAge trades the time that requests can reach a previous instance against TLS handshakes between datacenters.
 const GatewayConnectionAge = 20 * time.Second
@@ -35,9 +54,6 @@ func ConnectionAgeOf(ms int) (time.Duration, error) {
 	return time.Duration(ms) * time.Millisecond, nil
 }
 
-// MaxConnectionAge is ConnectionAge for a proxy with the default setting.
-func (t *Target) MaxConnectionAge() time.Duration { return t.ConnectionAge(GatewayConnectionAge) }
-
 // ConnectionAge returns how long an HTTP connection to the target accepts new requests, or 0 for no limit. Like a renewal, it covers a
 // mesh gateway that lags behind the proxy, but it keeps the pool and the ejections. t may be nil.
 func (t *Target) ConnectionAge(configured time.Duration) time.Duration {
@@ -53,33 +69,6 @@ func (t *Target) WithoutRenewals() *Target {
 		return t
 	}
 	steady := *t
-	steady.Renewals, steady.GatewaysInformed = 0, false
+	steady.Renewals = 0
 	return &steady
-}
-
-// Failures identifies the set of unhealthy instances behind a target's mesh gateways, and is "" if there are none.
-//
-// Deprecated: Use Generation, which also changes when an instance leaves the target.
-func (t *Target) Failures(onlyPassing bool) string { return t.fingerprint(false, onlyPassing) }
-
-// fingerprint identifies the renewal and the healthy or unhealthy instances behind the gateways. It is "" if there are none.
-func (t *Target) fingerprint(healthy, onlyPassing bool) string {
-	if t.Gateways == nil || t.Instances == nil {
-		return ""
-	}
-	type key struct{ healthy, onlyPassing bool }
-	sum := Derive(&t.Instances.Derived, key{healthy, onlyPassing}, func() (sum uint64) {
-		for i := range t.Instances.Nodes {
-			n := &t.Instances.Nodes[i]
-			if is, _ := HealthOf(n, onlyPassing); is == healthy {
-				hash := sha256.Sum256([]byte(HostPort(AddressOf(n, n.Node.Datacenter))))
-				sum += binary.BigEndian.Uint64(hash[:]) // independent of the order
-			}
-		}
-		return sum
-	})
-	if sum == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%x-%d-%t", sum, t.Renewals, t.GatewaysInformed)
 }

@@ -102,8 +102,6 @@ type Target struct {
 	Near wire.Locality
 	// LastResort moves the target behind all others in a failover order, because its instances' health may not reflect reality.
 	LastResort bool
-	// GatewaysInformed is true after the first renewal. The agents and proxies of 0.6.0 use it instead of Renewals.
-	GatewaysInformed bool
 	// Renewals counts how often the connections through Gateways have been replaced since the instances changed. See Generation.
 	Renewals int
 }

@@ -77,9 +77,9 @@ func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, 
 	switch {
 	case r.Server:
 		remedy = "create a token with `consul join-token create -server`"
-	case t.matches(r) && t.FailedTTL > 0 && r.CanReturn:
+	case t.matches(r) && t.FailedTTL > 0:
 		remedy = fmt.Sprintf("create a token with `consul join-token create -ephemeral -failed-ttl=%v`", t.FailedTTL)
-	case !t.matches(r) && r.CanReturn:
+	case !t.matches(r):
 		remedy += " (with -ephemeral for an ephemeral node)"
 	}
 	switch {
@@ -95,8 +95,6 @@ func useToken(view *state.View, r *credentialrpc.SyncRequest, applicant string, 
 		return nil, credentialrpc.Rejectf("the join token is for client agents; omit -server, or %s", remedy)
 	case t.Server && !r.Server:
 		return nil, credentialrpc.Rejectf("the join token is for servers; add -server, or %s", remedy)
-	case t.FailedTTL > 0 && !r.CanReturn:
-		return nil, credentialrpc.Rejectf("the join token is for ephemeral nodes, which need release 0.6.0; upgrade this agent, or %s", remedy)
 	case slices.Contains(t.UsedBy, applicant):
 		return t, nil
 	case t.MaxUses > 0 && t.Uses >= t.MaxUses:

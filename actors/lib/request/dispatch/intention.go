@@ -32,9 +32,6 @@ func RunIntentionCAS(ctx context.Context, a Access, args *wire.IntentionRequest,
 // Consul's servers drop the IDs from a config entry that an agent writes, and reject its intentions' metadata.
 func (a Access) ApplyIntention(ctx context.Context, args *wire.IntentionRequest) (id string, err error) {
 	err = Do(ctx, a, IntentionApply, args, &id)
-	if wire.IsUnknownMethod(err) { // the server runs 0.1.0
-		err = intentionApply(ctx, a, args, &id)
-	}
 	return id, err
 }
 
@@ -44,7 +41,7 @@ func (a Access) ApplyIntentionByName(ctx context.Context, args *wire.IntentionRe
 	// Consul's leaders confuse a local source with a cluster peer's source of the same name, so their clients write the entry themselves.
 	withConsul := slices.ContainsFunc(a.servers(a.cfg.Datacenter), func(s messages.Server) bool { return s.Consul })
 	if a.cfg.ACL.IsPrimary(a.cfg.Datacenter) && (a.OtherDatacenter(args.Datacenter) != "" || a.cfg.Client && !withConsul) {
-		// Consul and releases before 0.5.0 reject a source in a cluster peer.
+		// Consul rejects a source in a cluster peer.
 		err := a.checkPeerSources(ctx, args)
 		if err == nil {
 			_, err = a.ApplyIntention(ctx, args)

@@ -15,15 +15,14 @@ func TestOlderServer(t *testing.T) {
 		status messages.MemberStatus
 		older  bool
 	}{
-		"this version":       {map[string]string{messages.OwnTag: "1", messages.VersionTag: "0.2.0", "build": "1.19.2:a"}, messages.MemberAlive, false},
-		"an earlier release": {map[string]string{messages.OwnTag: "1", "build": "2.1.0:a"}, messages.MemberAlive, true},
-		"older Consul":       {map[string]string{"build": "1.16.4:a"}, messages.MemberAlive, true},
-		"failed":             {map[string]string{"build": "1.16.4:a"}, messages.MemberFailed, true},
-		"left":               {map[string]string{"build": "1.16.4:a"}, messages.MemberLeft, false},
-		"that release":       {map[string]string{"build": "1.21.0:a"}, messages.MemberAlive, false},
-		"newer Consul":       {map[string]string{"build": "2.0.1:a"}, messages.MemberAlive, false},
-		"unknown version":    {map[string]string{"build": "x"}, messages.MemberAlive, true},
-		"client agent":       {map[string]string{"role": "node"}, messages.MemberAlive, false},
+		"this version":    {map[string]string{messages.OwnTag: "1", messages.VersionTag: "0.2.0", "build": "1.19.2:a"}, messages.MemberAlive, false},
+		"older Consul":    {map[string]string{"build": "1.16.4:a"}, messages.MemberAlive, true},
+		"failed":          {map[string]string{"build": "1.16.4:a"}, messages.MemberFailed, true},
+		"left":            {map[string]string{"build": "1.16.4:a"}, messages.MemberLeft, false},
+		"that release":    {map[string]string{"build": "1.21.0:a"}, messages.MemberAlive, false},
+		"newer Consul":    {map[string]string{"build": "2.0.1:a"}, messages.MemberAlive, false},
+		"unknown version": {map[string]string{"build": "x"}, messages.MemberAlive, true},
+		"client agent":    {map[string]string{"role": "node"}, messages.MemberAlive, false},
 	} {
 		tags := map[string]string{"role": "consul", "port": "8300", "ft_fs": "1"}
 		maps.Copy(tags, c.tags)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
@@ -86,20 +85,6 @@ func mayIssue(ctx context.Context, a dispatch.Access) error {
 		return err
 	}
 	return credentialrpc.ErrNotSecure
-}
-
-// AdmitEphemeral returns an error if a server of this datacenter would treat ephemeral nodes as permanent ones.
-func AdmitEphemeral(a dispatch.Access) error {
-	if a.Agent().LAN == nil || a.Agent().LAN.Load() == nil || a.May(acl.ACLWrite) != nil { // the leader denies that request
-		return nil
-	}
-	for _, m := range a.Agent().LAN.Load().Members {
-		_, isServer := m.Server()
-		if isServer && m.Status != messages.MemberLeft && strings.HasPrefix(m.Tags[messages.VersionTag], "0.5.") {
-			return credentialrpc.Rejectf("the server %s runs release 0.5, which does not support ephemeral nodes; upgrade all servers first", m.Name)
-		}
-	}
-	return nil
 }
 
 func askIssuer[R any](ctx context.Context, a dispatch.Access, request messages.Request[messages.Issuer, R], reply *R) (err error) {

@@ -79,7 +79,7 @@ func maintenance(ctx context.Context, a dispatch.Access, args *wire.MaintenanceR
 	if err := setMaintenanceCheck(ctx, a, args, before); err != nil {
 		return err
 	}
-	return fmt.Errorf("the agent on %s did not pick up the request within %s, so it was canceled. HashiCorp Consul agents and earlier releases do not support remote maintenance: run `consul maint` on that node",
+	return fmt.Errorf("the agent on %s did not pick up the request within %s, so it was canceled. HashiCorp Consul agents do not support remote maintenance: run `consul maint` on that node",
 		args.Node, orderTimeout)
 }
 

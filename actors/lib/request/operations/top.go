@@ -35,7 +35,7 @@ const (
 )
 
 var (
-	errTopUnsupported = errors.New("it runs HashiCorp Consul or an earlier release; upgrade it")
+	errTopUnsupported = errors.New("it runs HashiCorp Consul; upgrade it")
 	errTopFailed      = errors.New("it is marked as failed in the LAN pool")
 )
 

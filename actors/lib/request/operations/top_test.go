@@ -50,7 +50,7 @@ func TestTopMergesServers(t *testing.T) {
 		if !slices.Equal(top.Tokens, want) || top.Storage.Server != "c" {
 			t.Errorf("got %+v with the data of %s", top.Tokens, top.Storage.Server)
 		}
-		for i, want := range []string{"", "no response", "earlier release", "", "", "Consul", "failed"} { // the client agent is first
+		for i, want := range []string{"", "no response", "Consul", "", "", "Consul", "failed"} { // the client agent is first
 			if got := top.Agents[i]; !strings.Contains(got.Error, want) || want == "" && got.Error != "" {
 				t.Errorf("got %+v, want the error %q", got, want)
 			}

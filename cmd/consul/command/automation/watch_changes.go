@@ -17,7 +17,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-var errNoChanges = errors.New("the agent does not support -changes, because it runs HashiCorp Consul or a release before 0.7.0; upgrade it, or omit -changes")
+var errNoChanges = errors.New("the agent does not support -changes, because it runs HashiCorp Consul; upgrade it, or omit -changes")
 
 // watchChanges passes each page of changes to the handler, until ctx is canceled. client is the HTTP client that agent uses.
 func (c *watchCommand) watchChanges(ctx context.Context, agent *api.Client, client *http.Client, handler []string) int {

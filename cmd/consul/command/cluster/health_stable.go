@@ -18,7 +18,7 @@ const (
 	maxReadCredit = 2 * healthPollInterval
 
 	unknownTiming = "WARNING: the agent reports no timing for this service's checks, so -stable must also cover any TTL and " +
-		"failures_before_critical. Only the instance's own agent reports it, in releases after 0.7.0 and without -datacenter."
+		"failures_before_critical. Only the instance's own agent reports it, unless it runs Consul or you pass -datacenter."
 )
 
 // stability implements -stable. The catalog does not record when a check last ran, so a passing result proves nothing until the check

@@ -74,7 +74,7 @@ func (c *statusCommand) Run(args []string) int {
 	status := new(statusrpc.Status)
 	if _, err := agent.Raw().Query("/v1/operator/status", status, c.Query().WithContext(ctx)); err != nil {
 		if response, ok := errors.AsType[api.StatusError](err); ok && response.Code == http.StatusNotFound {
-			c.Failed("The agent runs HashiCorp Consul or an earlier release: point -http-addr at an upgraded agent")
+			c.Failed("The agent runs HashiCorp Consul: point -http-addr at an upgraded agent")
 		} else {
 			c.RequestFailed("reading the status", err)
 		}

@@ -45,7 +45,7 @@ func (c *command) formatFlag(format *cli.Choice) {
 func (c *command) requestFailed(doing string, err error) int {
 	switch response, _ := errors.AsType[api.StatusError](err); response.Code {
 	case http.StatusNotFound:
-		return c.Failed("Error %s: the agent runs HashiCorp Consul or an earlier release; point -http-addr at an upgraded agent", doing)
+		return c.Failed("Error %s: the agent runs HashiCorp Consul; point -http-addr at an upgraded agent", doing)
 	case http.StatusBadRequest, http.StatusConflict, http.StatusNotImplemented:
 		return c.Failed("Error %s: %s", doing, response.Body)
 	}

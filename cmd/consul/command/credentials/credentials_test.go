@@ -73,7 +73,7 @@ Rotated the CA and gossip key.
 		{"credentials remove -detach -keep-join-token web", "Removed client web, and revoked its certificate and ACL tokens.\n" +
 			"The leader is rotating the gossip key; `consul credentials list` shows the progress.\n", "", "web?keep-join-token"},
 		{"credentials remove c1", "Removed client c1, and revoked its certificate and ACL tokens.\nRotated the gossip key.\n", "", "GET"},
-		{"credentials remove old", "", "earlier release", "DELETE"},
+		{"credentials remove old", "", "runs HashiCorp Consul", "DELETE"},
 		{"credentials remove plain", "", "Error removing the node: not secure", "DELETE"},
 		{"credentials remove a/../s2", "", "not a node name", ""},
 	} {

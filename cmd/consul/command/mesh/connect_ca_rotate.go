@@ -47,7 +47,7 @@ func (c *caRotateCommand) Run(args []string) int {
 	case response.Code == http.StatusConflict:
 		return c.Failed("Error: %s", cli.Printable(response.Body))
 	case response.Code == http.StatusNotFound || wire.IsUnknownMethod(err):
-		return c.Failed("Error: this agent or its leader runs Consul or an earlier release. Upgrade it, or set a new PrivateKey with `consul connect ca set-config`")
+		return c.Failed("Error: this agent or its leader runs Consul. Upgrade it, or set a new PrivateKey with `consul connect ca set-config`")
 	}
 	return c.RequestFailed("rotating the root certificate", err)
 }

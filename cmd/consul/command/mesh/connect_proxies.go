@@ -23,8 +23,7 @@ proxy's Envoy version or "built-in", when it connected, and when its
 configuration last changed. Any rejected configuration, unusable settings and
 missing data are listed under the proxy. A port that a proxy cannot bind is
 reported only by the proxy itself, in its log. After a reload, a proxy is also
-listed for each old process that is still draining. Agents before 0.4.0 do not
-list built-in proxies.`,
+listed for each old process that is still draining.`,
 		Example: `
 $ consul connect proxies
 Proxy              Envoy     Connected             Configured

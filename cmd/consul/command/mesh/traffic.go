@@ -23,8 +23,7 @@ const (
 	trafficTimeout = 30 * time.Second
 )
 
-var errNoTraffic = errors.New("the agent or the leader does not collect traffic figures; " +
-	"they require release 0.4.0 or later on both, and HashiCorp Consul does not have them")
+var errNoTraffic = errors.New("the agent or the leader does not collect traffic figures, because it runs HashiCorp Consul")
 
 // trafficClient reads the traffic figures and related data. Instead of printing a warning when ACLs filter a response, it records that.
 type trafficClient struct {

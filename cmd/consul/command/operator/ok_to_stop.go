@@ -39,8 +39,8 @@ Another voter counts only if it responds after this command has started, is
 healthy, and has caught up with the leader's log. The command reserves nothing,
 so check and stop one server at a time.
 
-It works through any agent, including Consul's and those of earlier releases.
-With ACLs, it needs operator:read.
+It works through any agent, including Consul's. With ACLs, it needs
+operator:read.
 
 The exit status is 0 if the server may stop, 2 if it must not, and 1 if the
 check failed, for example because there is no leader.`,

@@ -54,7 +54,7 @@ func (c *topCommand) Run(args []string) int {
 	if _, err := agent.Raw().Query("/v1/operator/top", top, c.Query()); err != nil {
 		var status api.StatusError
 		if errors.As(err, &status) && status.Code == http.StatusNotFound {
-			return c.Failed("The agent runs HashiCorp Consul or an earlier release: point -http-addr at an upgraded agent")
+			return c.Failed("The agent runs HashiCorp Consul: point -http-addr at an upgraded agent")
 		}
 		return c.RequestFailed("fetching top usage", err)
 	}

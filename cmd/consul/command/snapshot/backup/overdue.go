@@ -22,11 +22,6 @@ type backupAge struct {
 	started  time.Time
 	latest   announcement // Saved is zero if no archive is known
 	critical bool         // the last result
-
-	// A lock holder of an earlier release announces nothing, and reports its own failures.
-	silentSession string
-	silentSince   time.Time
-	assumed       time.Time // when such a holder was last assumed to save
 }
 
 // announcement is the lock's value.
@@ -40,27 +35,16 @@ func (a announcement) encode() []byte {
 	return value
 }
 
-// handoverRetries is the number of retry delays within which a failing holder gives up the lock, by default.
-const handoverRetries = 4
-
 // limit allows for one missed snapshot and its retry.
 func (b *backupAge) limit() time.Duration {
 	return 2*max(b.interval, b.latest.Interval) + snapshotRetry
 }
 
-// saved returns the time of the latest known or assumed archive.
-func (b *backupAge) saved() time.Time {
-	if b.assumed.After(b.latest.Saved) {
-		return b.assumed
-	}
-	return b.latest.Saved
-}
-
 func (b *backupAge) age(now time.Time) time.Duration {
-	if b.saved().IsZero() {
+	if b.latest.Saved.IsZero() {
 		return wallclock.Between(b.started, now)
 	}
-	return wallclock.Between(b.saved(), now)
+	return wallclock.Between(b.latest.Saved, now)
 }
 
 // record ignores a time far in the future, which would hide missing backups.
@@ -73,24 +57,8 @@ func (b *backupAge) record(a announcement, now time.Time) {
 	}
 }
 
-// recordLock records what the lock says. A silent holder clears a critical check only by keeping the lock longer than a failing one would.
-func (b *backupAge) recordLock(lock *api.KVPair, now time.Time) {
-	if len(lock.Value) > 0 || lock.Session == "" || lock.Flags != api.LockFlagValue {
-		var a announcement
-		_ = json.Unmarshal(lock.Value, &a) // any other value counts as no archive
-		b.record(a, now)
-		return
-	}
-	if lock.Session != b.silentSession {
-		b.silentSession, b.silentSince = lock.Session, now
-	}
-	if !b.critical || now.Sub(b.silentSince) > handoverRetries*snapshotRetry {
-		b.assumed = now
-	}
-}
-
 // unresolved reports whether this snapshot agent has reached -max-failures, and none has saved since.
-func (b *backupAge) unresolved(h snapshotHealth) bool { return h.exhausted.After(b.saved()) }
+func (b *backupAge) unresolved(h snapshotHealth) bool { return h.exhausted.After(b.latest.Saved) }
 
 // refresh looks for other snapshot agents' archives once a snapshot is due. A failed lookup counts as no archive.
 func (b *backupAge) refresh(ctx context.Context, h snapshotHealth, now time.Time) {
@@ -104,9 +72,11 @@ func (b *backupAge) refresh(ctx context.Context, h snapshotHealth, now time.Time
 	defer cancel()
 	lock, _, _ := b.agent.KV().Get(b.lockKey, new(api.QueryOptions).WithContext(ctx))
 	if lock != nil {
-		b.recordLock(lock, now)
+		var a announcement
+		_ = json.Unmarshal(lock.Value, &a) // any other value counts as no archive
+		b.record(a, now)
 	}
-	if b.age(now) > b.limit() || b.unresolved(h) { // cron jobs and earlier releases announce nothing
+	if b.age(now) > b.limit() || b.unresolved(h) { // cron jobs announce nothing
 		stored, _ := b.store.newest(ctx, b.source.knownOrigin)
 		b.record(announcement{Saved: stored}, now)
 	}

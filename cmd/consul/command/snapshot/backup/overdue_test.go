@@ -58,19 +58,6 @@ func TestBackupAge(t *testing.T) {
 	}
 }
 
-func TestSilentHolderClearsFailureOnlyByKeepingLock(t *testing.T) {
-	now := time.Unix(1600000000, 0)
-	age, report := backupAge{interval: time.Hour, started: now}, snapshotHealth{exhausted: now}
-	for i, session := range []string{"", "a", "a", "b", "b", "b"} {
-		now = now.Add(3 * time.Minute)
-		age.recordLock(&api.KVPair{Session: session, Flags: api.LockFlagValue}, now)
-		h := age.judge(report, now)
-		if (h.saving == nil) != (i == 5) {
-			t.Errorf("step %d: the check is %v", i, h.saving)
-		}
-	}
-}
-
 // TestStandbyHealth runs a daemon whose own archive is old, while a different session holds the lock.
 func TestStandbyHealth(t *testing.T) {
 	recent := string(announcement{time.Now().Add(-time.Hour), time.Hour}.encode())
@@ -81,7 +68,7 @@ func TestStandbyHealth(t *testing.T) {
 		"the holder saves":         {recent, "1h", `"passing","Output":"waiting for the lock`, false},
 		"the holder saves nothing": {"{}", "1h", `"critical","Output":"the backup is overdue`, false},
 		"the holder is slower":     {recent, "1s", `"passing","Output":"waiting for the lock`, false},
-		"an earlier release":       {"", "1h", `"passing","Output":"waiting for the lock`, false},
+		"the lock has no value":    {"", "1h", `"critical","Output":"the backup is overdue`, false},
 		"sessions are denied":      {recent, "10ms", `cannot obtain the lock consul-snapshot/lock: create a session`, true},
 	} {
 		t.Run(name, func(t *testing.T) {

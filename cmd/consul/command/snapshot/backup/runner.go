@@ -107,7 +107,7 @@ func (r *snapshotRunner) lead(ctx context.Context) error {
 	defer end()
 	held, err := r.agent.LockOpts(&api.LockOptions{
 		Key: r.lockKey, Session: session, MonitorRetries: 3, MonitorRetryTime: cli.MonitorRetryTime,
-		Value: announcement{Interval: r.schedule.interval}.encode(), // only earlier releases leave it empty
+		Value: announcement{Interval: r.schedule.interval}.encode(),
 	})
 	if err != nil {
 		return err
