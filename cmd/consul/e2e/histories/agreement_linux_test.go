@@ -144,7 +144,7 @@ func (r *run) seesAllServices(p *process) (err error) {
 // also report slow disks.
 func (r *run) isClean(p *process) error {
 	slow := r.story.Shape.SlowDisks && r.slowness.Err() == nil
-	if slow || r.model.Merged || r.model.Count(func(n *model.Node) bool { return n.Previous }) > 0 {
+	if slow || r.model.Merged || r.model.Count(r.model.RunsConsul) > 0 {
 		return nil
 	}
 	err := r.problems(p)

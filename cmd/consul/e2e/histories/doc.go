@@ -5,7 +5,7 @@
 // new keys through all agents in turn. Each client agent has a service, and a lock whose session depends only on serfHealth.
 //
 // Each voter and client agent also has an application without retries: the Go client's lock, a blocking read, and a DNS query every
-// second. It is excused by a block, a fault other than a pause, a restore, the previous release, or 5 s without a consistent read.
+// second. It is excused by a block, a fault other than a pause, a restore, a Consul agent, or 5 s without a consistent read.
 //
 // The shape slow-disks delays each sync of all servers by 200 ms, and the shape pauses stops the servers in turn for 0.3 to 2 s. Both
 // use the default Raft and gossip timing.

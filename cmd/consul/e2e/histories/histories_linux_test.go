@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -139,15 +138,10 @@ func shrink(t *testing.T, failed *history, deadline time.Time) *history {
 	return shortest
 }
 
-// withUsablePrevious omits the previous release from a story if it is missing, or cannot run in the story's shape.
+// withUsablePrevious omits the previous release from a story if it is missing.
 func withUsablePrevious(s story.Story) story.Story {
-	if *previous == "" || s.Shape.Secure && !previousHasSecure() {
+	if *previous == "" {
 		s.Shape.Previous = nil
 	}
 	return s
 }
-
-var previousHasSecure = sync.OnceValue(func() bool {
-	help, _ := exec.Command(*previous, "agent", "-h").CombinedOutput() // a binary that cannot run fails the histories that start it
-	return strings.Contains(string(help), "-join-token-file")
-})

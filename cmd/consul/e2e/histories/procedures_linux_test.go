@@ -165,7 +165,7 @@ func (o *operator) prepare(from *string, setup func(*operator)) {
 		o.t.Skip("needs the previous release and HashiCorp Consul: make procedures CONSUL=PATH")
 	}
 	if from != nil {
-		o.previous = *from
+		o.previous, o.model.FromConsul = *from, from != previous
 		for _, n := range o.model.Nodes {
 			n.Previous = from == previous || !n.Name.IsClient()
 		}

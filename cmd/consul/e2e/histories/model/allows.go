@@ -54,7 +54,7 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 	case story.Destroy:
 		return server && c.survivesWipe(n) && c.tokensSurviveRotation()
 	case story.Clone:
-		return !server && n.Works() && c.calm && !c.has(func(o *Node) bool { return o.Previous })
+		return !server && n.Works() && c.calm
 	case story.Pause:
 		return n.Works() && (!server || !c.Shape.Pauses) // the end of a short pause would resume it
 	case story.Move:
@@ -73,11 +73,10 @@ func (c *Cluster) allowsOn(n *Node, e story.Event) bool {
 		other := c.Node(e.Others[0])
 		return n.Works() && other != nil && other != n && other.Works()
 	case story.Repoint:
-		// An upgraded cluster has no ID until a leader has reached all its servers.
-		return c.Shape.Neighbour && len(c.Shape.Previous) == 0 && n.Works() && n.Vote == Voter && !n.Repointed
+		return c.Shape.Neighbour && n.Works() && n.Vote == Voter && !n.Repointed
 	case story.Merge:
 		// An agent that has no cluster yet, or none any more, may choose either one.
-		return c.Shape.Neighbour && len(c.Shape.Previous) == 0 && c.Faultless() && !c.has(func(n *Node) bool { return !n.Up || n.Empty })
+		return c.Shape.Neighbour && c.Faultless() && !c.has(func(n *Node) bool { return !n.Up || n.Empty })
 	}
 	return e.Verb.IsFault() && n.Works()
 }
@@ -88,7 +87,7 @@ func (c *Cluster) allowsOnClient(n *Node, verb story.Verb) bool {
 	case story.Reap:
 		return c.Shape.Reaping && !n.Up && c.Faultless()
 	case story.Rebuild:
-		return c.Shape.Neighbour && len(c.Shape.Previous) == 0 && !n.Up && c.Faultless()
+		return c.Shape.Neighbour && !n.Up && c.Faultless()
 	case story.FailCheck, story.PassCheck:
 		return n.Works() && n.Failing == (verb == story.PassCheck)
 	}

@@ -176,8 +176,8 @@ func (c *Cluster) Observe(p Peers) {
 
 // markDisturbed marks the client agents that the leader may rightly consider failed.
 func (c *Cluster) markDisturbed() {
-	// After an outage of all servers, the previous release does not wait for the client agents that its gossip snapshot lacks.
-	forgetful := c.HasPreviousServer() && !c.has(func(s *Node) bool { return s.Name.MayVote() && s.Up })
+	// After an outage of all servers, Consul does not wait for the client agents that its gossip snapshot lacks.
+	forgetful := c.hasConsulServer() && !c.has(func(s *Node) bool { return s.Name.MayVote() && s.Up })
 	for _, n := range c.Nodes {
 		if n.Name.IsClient() && (!n.Works() || !c.hasWitness(n) || forgetful || c.stray(n)) {
 			n.Disturbed = true

@@ -30,7 +30,7 @@ type Node struct {
 	Vote  Vote
 	Settings
 
-	Previous  bool // it runs the previous release
+	Previous  bool // it runs the previous release; see Cluster.FromConsul
 	Empty     bool // it is a new or wiped server, and has not been seen with the log
 	Moved     bool // the peer set may have its old address
 	Left      bool // it was told to leave, and has not started since
@@ -67,6 +67,8 @@ type Cluster struct {
 	Nodes  []*Node
 	Blocks []story.Event
 	Merged bool // an operator has tried to join the second cluster
+
+	FromConsul bool // HashiCorp Consul takes the place of the previous release
 
 	now        time.Duration // see Advance
 	expect     int           // the lowest bootstrap_expect of any server
@@ -124,9 +126,11 @@ func (c *Cluster) Faultless() bool {
 	return len(c.Blocks) == 0 && !c.has(func(n *Node) bool { return n.Fault != "" })
 }
 
-// HasPreviousServer reports whether a server runs the previous release.
-func (c *Cluster) HasPreviousServer() bool {
-	return c.has(func(n *Node) bool { return n.Previous && !n.Name.IsClient() })
+// RunsConsul reports whether a node runs HashiCorp Consul. The model demands as much of our previous release as of this one.
+func (c *Cluster) RunsConsul(n *Node) bool { return n.Previous && c.FromConsul }
+
+func (c *Cluster) hasConsulServer() bool {
+	return c.has(func(n *Node) bool { return c.RunsConsul(n) && !n.Name.IsClient() })
 }
 
 // blocked reports whether a kind of block, or a partition, affects connections from one node to another.

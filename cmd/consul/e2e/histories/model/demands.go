@@ -47,12 +47,11 @@ func (c *Cluster) MustServe() []story.Name {
 	return c.Names(func(n *Node) bool { return n.Works() && !c.stray(n) && (n.Name.IsClient() || n.Vote == Voter) })
 }
 
-// MustKeepReads reports whether blocking reads through an agent may fail only after an outage. The previous release fails them at the
-// second leader change.
+// MustKeepReads reports whether blocking reads through an agent may fail only after an outage. Consul is excused.
 func (c *Cluster) MustKeepReads(name story.Name) bool {
 	n := c.Node(name)
 	gray := len(c.Blocks) > 0 || c.has(func(o *Node) bool { return o.Fault != "" && o.Fault != story.Pause })
-	return n.established() && !gray && !c.stray(n) && !n.Previous && !c.HasPreviousServer()
+	return n.established() && !gray && !c.stray(n) && !c.RunsConsul(n) && !c.hasConsulServer()
 }
 
 // MustResolve reports whether an agent that has found its node in DNS must continue to. A restore can remove the node, and reaches each
@@ -70,7 +69,7 @@ func (c *Cluster) MustKeepVote(name story.Name) bool {
 		return false
 	}
 	n := c.Node(name)
-	return n.Vote == Voter && !n.Moved && !c.Shape.Zones && !c.HasPreviousServer()
+	return n.Vote == Voter && !n.Moved && !c.Shape.Zones && !c.hasConsulServer()
 }
 
 // HasDeadServer reports whether a server that may vote has been down for long enough that autopilot removes it.
@@ -82,7 +81,7 @@ func (c *Cluster) HasDeadServer() bool {
 func (c *Cluster) MustRemove(p Peers) []story.Name {
 	voters := len(p.Voters) + p.Lost
 	spare := voters > minVoters && (voters%2 == 0 || voters > c.Shape.BootstrapExpect())
-	if !spare || !c.Faultless() || c.Shape.Slow() || c.Shape.Zones || c.HasPreviousServer() || c.Scattered() {
+	if !spare || !c.Faultless() || c.Shape.Slow() || c.Shape.Zones || c.hasConsulServer() || c.Scattered() {
 		return nil
 	}
 	return c.Names(func(n *Node) bool { return slices.Contains(p.Voters, n.Name) && n.down.lasted(c.now, cleanupDelay) })
@@ -98,11 +97,11 @@ func (c *Cluster) MustForget() []story.Name {
 
 // Broken returns the nodes whose state must make the status report a problem.
 func (c *Cluster) Broken() []story.Name {
-	if c.HasPreviousServer() {
+	if c.hasConsulServer() {
 		return nil
 	}
 	return c.Names(func(n *Node) bool {
-		member := n.Vote == Voter || n.Registered && !n.Previous && !c.Shape.Ephemeral && !c.Shape.Reaping
+		member := n.Vote == Voter || n.Registered && !c.RunsConsul(n) && !c.Shape.Ephemeral && !c.Shape.Reaping
 		return member && (!n.Up || n.Fault == story.Pause || c.isolated(story.BlockRPC, n) || c.isolated(story.BlockGossip, n))
 	})
 }

@@ -42,7 +42,7 @@ func Generate(seed uint64) story.Story {
 	}
 	outages := seed%3 == 0
 	shape := g.shape(outages)
-	if len(shape.Previous) == 0 && !shape.Zones { // with zones, autopilot may replace a slow voter
+	if !shape.Zones { // with zones, autopilot may replace a slow voter
 		shape.SlowDisks, shape.Pauses = seed%10 == 8, seed%10 == 9
 	}
 	g.cluster, g.verbs = New(shape), g.swarm(shape)
@@ -76,7 +76,8 @@ func (g *generator) shape(outages bool) story.Shape {
 	}
 	if g.chance(15) {
 		s.Previous = g.some(s.Names(), 1+g.IntN(len(s.Names())))
-	} else if s.Secure && g.chance(60) {
+	}
+	if s.Secure && g.chance(60) {
 		s.Init, s.Ephemeral = g.chance(75), g.chance(60)
 	}
 	s.Recipe = pick(g, slices.DeleteFunc(slices.Clone(story.Recipes), func(r story.Recipe) bool { return !r.Fits(s) })...)

@@ -9,7 +9,7 @@ import "slices"
 func (c *Cluster) trackMajorities() {
 	earlier := c.majorities
 	c.majorities = nil
-	if c.HasPreviousServer() {
+	if c.hasConsulServer() {
 		return
 	}
 	for _, group := range earlier {

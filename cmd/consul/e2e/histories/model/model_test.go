@@ -10,10 +10,12 @@ import (
 )
 
 // after returns the state after a story whose lines are separated by semicolons. The peer set is observed only at the start.
+// The option consul is previous, with Consul as that release.
 func after(t *testing.T, text string) *Cluster {
 	t.Helper()
-	s := parse(t, text)
+	s := parse(t, strings.Replace(text, ", consul ", ", previous ", 1))
 	c := New(s.Shape)
+	c.FromConsul = strings.Contains(text, ", consul ")
 	voters := c.Names(func(n *Node) bool { return n.Name.MayVote() && (!s.Shape.Zones || n.Name <= "s3") })
 	c.Met(s.Shape.Names())
 	c.Observe(Peers{Voters: voters, CaughtUp: s.Shape.Names()})
@@ -166,8 +168,10 @@ func TestPromisesToApplications(t *testing.T) {
 		"; block-rpc c1 from s1":  {"[]", "[s1 s2 s3 c1]"},
 		"; fill-disk s1":          {"[]", "[s2 s3 c1]"},
 		"; restore-snapshot":      {"[s1 s2 s3]", "[]"},
-		", previous s1":           {"[]", "[s1 s2 s3 c1]"},
-		", previous c1; leave s1": {"[s2 s3]", "[s2 s3 c1]"},
+		", previous s1":           {"[s1 s2 s3 c1]", "[s1 s2 s3 c1]"},
+		", consul s1":             {"[]", "[s1 s2 s3 c1]"},
+		", consul c1; leave s1":   {"[s2 s3]", "[s2 s3 c1]"},
+		", previous c1; leave s1": {"[s2 s3 c1]", "[s2 s3 c1]"},
 	} {
 		c := after(t, "servers 3, clients 1"+text)
 		reads := fmt.Sprint(c.Names(func(n *Node) bool { return c.MustKeepReads(n.Name) }))

@@ -71,9 +71,9 @@ func (c *Cluster) mayHaveSpareVoter() bool {
 }
 
 // mayDoWithout reports whether some leader may get responses from a quorum of the voters other than n. It assumes the best peer set: of
-// the uncertain servers, only those that respond vote. The previous release does not need the responses.
+// the uncertain servers, only those that respond vote. Consul does not need the responses.
 func (c *Cluster) mayDoWithout(n *Node) bool {
-	return c.HasPreviousServer() || c.has(func(leader *Node) bool {
+	return c.hasConsulServer() || c.has(func(leader *Node) bool {
 		responds := func(o *Node) bool {
 			cutOff := c.blocked(story.BlockRPC, leader, o) && c.blocked(story.BlockRPC, o, leader)
 			return o.Vote != NoVoter && c.mayRespond(o) && !cutOff

@@ -24,7 +24,8 @@ func TestQuorumReturns(t *testing.T) {
 		"servers 3, leave-on-terminate; stop s2; kill s3; start s2":     false,
 		"servers 3; stop s3 & interrupt s2; start s2":                   false,
 		"servers 3; kill s3; interrupt s2; start s2 s3; kill s3":        false,
-		"servers 3, previous s1; kill s3; interrupt s2; start s2":       false,
+		"servers 3, previous s1; kill s3; interrupt s2; start s2":       true,
+		"servers 3, consul s1; kill s3; interrupt s2; start s2":         false,
 		"servers 3; wipe s3; start s3; interrupt s2; kill s3; start s2": false,
 
 		// So does a server that an operator removes.

@@ -65,7 +65,7 @@ func parseShape(line string) (s Shape, err error) {
 		return s, fmt.Errorf("the recipe %s does not fit the other options; see Recipe.Fits", s.Recipe)
 	}
 	if !s.valid() {
-		return s, errors.New("init and ephemeral need secure, and exclude previous")
+		return s, errors.New("init and ephemeral need secure")
 	}
 	return s, nil
 }

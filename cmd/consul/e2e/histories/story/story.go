@@ -55,9 +55,9 @@ type Shape struct {
 	LeaveOnTerminate bool // SIGTERM also makes servers leave; needs a recipe that lists all servers
 }
 
-// valid reports whether the options fit together. The previous release can use neither kind of token.
+// valid reports whether the options fit together.
 func (s Shape) valid() bool {
-	return s.Recipe.Fits(s) && (!s.Init && !s.Ephemeral || s.Secure && len(s.Previous) == 0)
+	return s.Recipe.Fits(s) && (!s.Init && !s.Ephemeral || s.Secure)
 }
 
 // BootstrapExpect returns the first servers' bootstrap_expect, or 0 if one of them is in bootstrap mode instead.
