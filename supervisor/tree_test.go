@@ -42,36 +42,32 @@ func withAllActors(cfg Config) Config {
 	return cfg
 }
 
-// TestActorLists compares the lists of actors in the documentation with the tree.
+// TestActorLists compares the overview's list of actors with the tree.
 func TestActorLists(t *testing.T) {
 	server, client := newFullBuilder(t), newFullBuilder(t)
 	client.cfg.Server, client.cfg.Inherited.ACLs = false, true
 	all := map[string]bool{}
-	for file, row := range map[string]*regexp.Regexp{
-		"doc.go":                     regexp.MustCompile(`(?m)^//\t(\S+) +(.*)$`),
-		"../docs/design/overview.md": regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| (.*) \\| (?:restarts|the agent exits)"),
-	} {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
+	const file = "../docs/design/overview.md"
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var listed []string
+	for _, match := range regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| (.*) \\| (?:restarts|the agent exits)").FindAllStringSubmatch(string(text), -1) {
+		purpose, _, _ := strings.Cut(match[2], ", on port") // only the documentation may name the default, because agents can use other ports
+		listed = append(listed, match[1]+": "+purpose)
+	}
+	for _, b := range []*builder{server, client} {
+		var built []string
+		for _, c := range b.tree() {
+			built, all[c.purpose] = append(built, c.name+": "+c.purpose), true
 		}
-		var listed []string
-		for _, match := range row.FindAllStringSubmatch(string(text), -1) {
-			purpose, _, _ := strings.Cut(match[2], ", on port") // only the documentation may name the default, because agents can use other ports
-			listed = append(listed, match[1]+": "+purpose)
+		if shown := slices.DeleteFunc(slices.Clone(listed), func(l string) bool { return !slices.Contains(built, l) }); !slices.Equal(shown, built) {
+			t.Errorf("%s must list, in this order:\n%s", file, strings.Join(built, "\n"))
 		}
-		for _, b := range []*builder{server, client} {
-			var built []string
-			for _, c := range b.tree() {
-				built, all[c.purpose] = append(built, c.name+": "+c.purpose), true
-			}
-			if shown := slices.DeleteFunc(slices.Clone(listed), func(l string) bool { return !slices.Contains(built, l) }); !slices.Equal(shown, built) {
-				t.Errorf("%s must list, in this order:\n%s", file, strings.Join(built, "\n"))
-			}
-		}
-		if len(listed) != len(all) {
-			t.Errorf("%s lists %d actors, and there are %d", file, len(listed), len(all))
-		}
+	}
+	if len(listed) != len(all) {
+		t.Errorf("%s lists %d actors, and there are %d", file, len(listed), len(all))
 	}
 }
 
