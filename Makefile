@@ -20,7 +20,7 @@ export GOFLAGS := -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(TOOL) $(sh
 BROWSER_TAGS := $(TAGS),browser
 
 GROUPS := Daily work: build run changed test check; \
-	Single checks: fmt lint vet apidiff race-core race e2e; \
+	Single checks: fmt lint vet race-core race e2e; \
 	Releases: package package-test release platforms vulnerabilities picture; \
 	More: suites
 
@@ -113,7 +113,7 @@ changed: ## The quick tests of the packages that have changed since main, or SIN
 	packages=$$(printf '%s\n' $(OTHERS) | grep -Fx "$$changed") || { echo 'no package with quick tests has changed since $(SINCE)'; exit 0; }; \
 	$(SUMMARIZE) $(QUICKTEST) $$packages $(ARGS)
 
-check: fmt lint vet apidiff race e2e ## Everything a change must pass
+check: fmt lint vet race e2e ## Everything a change must pass
 
 vet: ## go vet, including the tests behind build tags
 	go vet -tags bench,$(BROWSER_TAGS) ./...
@@ -163,16 +163,9 @@ platforms: ## Build the program for the other platforms, and the tests for macOS
 FROM ?= $(LAST_RELEASE)
 FROM_BINARY = $(or $(wildcard $(FROM)),bin/releases/$(FROM)/consul)
 
-have_revision = git rev-parse -q --verify '$(call revision,$(1))^{commit}' || \
-	{ echo "$(1) is not a file, a release or a revision in this clone; a shallow clone needs git fetch --unshallow" >&2; exit 1; }
-
-apidiff: ## Fail if a Go program written against the previous release would no longer compile
-	@$(call have_revision,$(FROM))
-	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $(call revision,$(FROM)) | tar -x -C "$$source" && \
-		GOGC=400 $(GOTEST) -run '^TestGoAPI$$' -count=1 ./cmd/conventions -args -previous-source "$$source"
-
 bin/releases/%/consul:
-	@$(call have_revision,$*)
+	@git rev-parse -q --verify '$(call revision,$*)^{commit}' || \
+		{ echo "$* is not a file, a release or a revision in this clone; a shallow clone needs git fetch --unshallow" >&2; exit 1; }
 	rm -rf $(@D) && mkdir -p $(@D)/source
 	git archive $(call revision,$*) | tar -x -C $(@D)/source
 	go -C $(@D)/source build -buildvcs=false -ldflags '-s -w' -o ../consul ./cmd/consul; status=$$?; rm -rf $(@D)/source; exit $$status

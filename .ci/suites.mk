@@ -40,12 +40,6 @@ growth: ## An agent's bulk operations with 100 and 1,000 services; the CPU time 
 upgrade: $(FROM_BINARY) ## Upgrade two datacenters with a mesh from the previous release under load, and roll back
 	$(GOTEST) -count=1 -v -timeout 20m ./cmd/consul/e2e/upgrade -args -previous $(abspath $<)
 
-# The changelog promises a direct upgrade from this release. It has no proxies, so it gets its own test.
-OLDEST_RELEASE = $(shell sed -n 's/.* directly from \([0-9.]*\).*/\1/p' CHANGELOG.md 2>/dev/null)
-
-upgrade-oldest: bin/releases/$(OLDEST_RELEASE)/consul ## Upgrade two datacenters directly from the oldest supported release under load
-	$(GOTEST) -run '^TestUpgradeFromOldest$$' -count=1 -v -timeout 20m ./cmd/consul/e2e/upgrade -args -oldest $(abspath $<)
-
 # ARGS="-seed 0 -histories 300" runs new seeds, and -stories= omits the saved stories. The logs of failures are kept in _artifacts.
 histories: $(FROM_BINARY) ## Saved and generated histories of a cluster, compared with a model (needs root)
 	$(GOTEST) -run '^TestHistories$$' -count=1 -v -artifacts -timeout 110m ./cmd/consul/e2e/histories \

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # previous.sh [COMMIT | DEB]: builds the Debian package of an earlier commit, unless bin/previous has
 # it, and prints its path. Without an argument it takes the last tag before this commit; without a
-# tag, the last commit before this one that changed code. The folder of the first packages was package.
+# tag, the last commit before this one that changed code.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 if [ -f "${1:-}" ]; then
@@ -17,7 +17,7 @@ if ! [ -e "$folder" ]; then
     trap 'rm -rf "$source"' EXIT
     git clone -q . "$source" >&2
     git -C "$source" checkout -q -B previous "$commit"
-    "$source"/packag*/build.sh "linux/$(go env GOARCH)" >&2
+    "$source"/packaging/build.sh "linux/$(go env GOARCH)" >&2
     mkdir -p "$folder.new"
     mv "$source"/bin/package/*_"$arch".deb "$folder.new/"
     mv "$folder.new" "$folder"

@@ -1,4 +1,4 @@
-// Package embedded runs an agent inside a Go program, such as a test. It is part of the public Go API.
+// Package embedded runs an agent inside a Go program, such as a test. It is this module's only public package.
 //
 // The agent has the configuration of `consul agent -dev`, with free ports and a unique node name, so several can run in one process.
 // It leaves the process's signals, memory limit and metrics registry alone.

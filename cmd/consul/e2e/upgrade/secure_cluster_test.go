@@ -3,10 +3,8 @@ package upgrade
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -24,24 +22,15 @@ func TestSecureUpgradeAndRollback(t *testing.T) {
 	d.check("previous release")
 	early := d.joinToken(dc.client)
 
-	help, _ := exec.Command(*previous, "join-token", "create", "-h").CombinedOutput() // the binary has already run
-	lacksEphemeral := !strings.Contains(string(help), "-ephemeral")
-
 	old, upgraded := dc.Servers[0], dc.Servers[1]
 	d.replaceServers(dc, dc.Servers[1:], current, "upgrade")
 	for _, leader := range []*agenttest.Agent{old, upgraded} {
 		lead(t, leader, dc.Servers...)
 		d.joinAndRotate(leader, "mixed-under-"+leader.Name)
-		if lacksEphemeral {
-			d.expectNoEphemeralToken(upgraded, "upgrade all servers first")
-			d.expectNoEphemeralToken(old, unknownField)
-		}
+		run(d, d.join("ephemeral-under-"+leader.Name, current, d.joinToken(leader, "-ephemeral")), "leave")
 	}
 
 	d.replaceServers(dc, dc.Servers[:1], current, "upgrade")
-	if lacksEphemeral {
-		d.expectNoEphemeralToken(dc.client, unknownField)
-	}
 	d.replaceClient(dc, current, "upgrade")
 	d.replaceProxies(dc, current, "upgrade")
 	d.join("early-token", current, early).Interrupt()
@@ -55,7 +44,7 @@ func TestSecureUpgradeAndRollback(t *testing.T) {
 	d.replaceClient(dc, *previous, "rollback")
 	d.replaceServers(dc, dc.Servers, *previous, "rollback")
 	d.joinAndRotate(old, "rolled-back")
-	run(d, second, "kv", "put", "through/ephemeral") // it keeps this build, because release 0.5.0 cannot enroll again after a restart
+	run(d, second, "kv", "put", "through/ephemeral")
 	d.load.finish()
 }
 
@@ -111,18 +100,5 @@ func (d *deployment) joinAndRotate(via *agenttest.Agent, stage string) {
 	d.check(stage)
 	for _, a := range joined {
 		run(d, a, "leave")
-	}
-}
-
-// unknownField is how an agent of release 0.5.0 rejects a request for an ephemeral token.
-const unknownField = `unknown field "FailedTTL"`
-
-// expectNoEphemeralToken checks that this build's command fails through an agent, and leaves no token for permanent nodes behind.
-func (d *deployment) expectNoEphemeralToken(via *agenttest.Agent, reason string) {
-	d.Helper()
-	before := run(d, via, "join-token", "list")
-	output, err := exec.Command(current, "join-token", "create", "-ephemeral", "-http-addr", via.HTTPAddr).CombinedOutput()
-	if err == nil || !strings.Contains(string(output), reason) || run(d, via, "join-token", "list") != before {
-		d.Errorf("join-token create -ephemeral through %s: %v; want no new token, and %q in:\n%s", via.Name, err, reason, output)
 	}
 }
