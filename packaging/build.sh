@@ -71,7 +71,7 @@ for platform in "${platforms[@]}"; do
     [ "$os" = windows ] && BIN+=.exe
     GOOS=$os GOARCH=$arch GOARM=7 go build -tags disable_pgv -trimpath -buildvcs=true -ldflags '-s -w' -o "$BIN" ./cmd/consul
     cp LICENSE README.md CHANGELOG.md packaging/consul.hcl "$OUT/share/consul.1" "$folder"
-    mkdir -p "$folder/docs/reference" && cp docs/reference/{advisories,earlier-builds}.md "$_"
+    mkdir -p "$folder/docs/reference" && cp docs/reference/advisories.md "$_"
     case $os in
     linux) cp packaging/consul.service packaging/consul-proxy.service "$folder" ;;
     windows) sed -i 's|systemctl reload consul|consul reload|; s|/opt/consul|C:/ProgramData/consul|' "$folder/consul.hcl" ;;

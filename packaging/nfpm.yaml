@@ -21,7 +21,6 @@ contents:
   - { src: LICENSE, dst: /usr/share/doc/actor-consul/copyright, file_info: { mode: 0644 } }
   - { src: CHANGELOG.md, dst: /usr/share/doc/actor-consul/CHANGELOG.md, file_info: { mode: 0644 } }
   - { src: docs/reference/advisories.md, dst: /usr/share/doc/actor-consul/docs/reference/advisories.md, file_info: { mode: 0644 } }
-  - { src: docs/reference/earlier-builds.md, dst: /usr/share/doc/actor-consul/docs/reference/earlier-builds.md, file_info: { mode: 0644 } }
   - { src: "${OUT}/share/consul.1.gz", dst: /usr/share/man/man1/consul.1.gz, file_info: { mode: 0644 } }
   - { src: packaging/completion.bash, dst: /usr/share/bash-completion/completions/consul, file_info: { mode: 0644 } }
   - { src: packaging/completion.zsh, dst: /usr/share/zsh/vendor-completions/_consul, file_info: { mode: 0644 }, packager: deb }

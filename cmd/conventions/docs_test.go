@@ -106,14 +106,14 @@ func TestManualHasNoHistory(t *testing.T) {
 	}
 	// A "v" or further numbers make it another project's version, or an address.
 	release := regexp.MustCompile(`(?:^|[^\w.])(` + strings.Join(old, "|") + `)(?:$|[^\d.]|\.(?:$|\D))`)
-	exempt := []string{"docs/reference/advisories.md", "docs/reference/earlier-builds.md"}
+	exempt := []string{"docs/reference/advisories.md", "docs/reference/older-data.md"}
 	for _, page := range slices.Concat(glob("README.md"), glob("docs/*.md"), glob("docs/guides/*.md"), glob("docs/guides/*/*.md"), glob("docs/reference/*.md")) {
 		if slices.Contains(exempt, filepath.ToSlash(page)) {
 			continue
 		}
 		for i, line := range strings.Split(read(t, page), "\n") {
 			if match := release.FindStringSubmatch(line); match != nil {
-				t.Errorf("%s:%d names release %s: describe today's product, and move the rest to %s", page, i+1, match[1], exempt[1])
+				t.Errorf("%s:%d names release %s: describe today's product; steps about stored data belong in %s", page, i+1, match[1], exempt[1])
 			}
 		}
 	}
