@@ -41,7 +41,7 @@ func olderServerIn(pool *messages.PoolView, datacenter string, since endpoint.Co
 		if datacenter != "" && s.Datacenter != datacenter {
 			continue
 		}
-		if !s.Consul || versions.Of(s.Version).Before(versions.Minor(since)) {
+		if versions.Of(s.Version).Before(versions.Minor(since)) {
 			return s.Name
 		}
 	}
