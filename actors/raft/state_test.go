@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -65,11 +66,7 @@ func TestRoleEvents(t *testing.T) {
 		{"only_the_term", follower, role{state: messages.Follower, term: 5, leaderID: "b", leaderAddr: "b:1"}, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			var got []string
-			for _, n := range tt.from.events(tt.to) {
-				v := reflect.Indirect(reflect.ValueOf(n))
-				got = append(got, fmt.Sprintf("%s%+v", v.Type().Name(), v))
-			}
+			got := actortest.Texts(tt.from.events(tt.to))
 			if !reflect.DeepEqual(got, tt.wantInText) {
 				t.Errorf("events = %q, want %q", got, tt.wantInText)
 			}

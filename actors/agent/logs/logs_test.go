@@ -259,6 +259,7 @@ func TestUnexpectedMessage(t *testing.T) {
 	inBubble(t, func(t *testing.T, b *bench) {
 		b.page.lines()
 		b.at.Unchecked[any]().Tell(&messages.BeginLeave{Why: "not for logs"})
+		synctest.Wait()
 		if got := b.page.lines(); !slices.Equal(got, []string{"[WARN] agent: unexpected message type=*messages.BeginLeave"}) {
 			t.Errorf("logged %q", got)
 		}

@@ -165,7 +165,7 @@ func (p *Probe) Messages() []any {
 
 // Got is Messages with each message as text. A *messages.NewLeader is "NewLeader{ID:a
 // Address:b}".
-func (p *Probe) Got() []string { return texts(p.Messages()) }
+func (p *Probe) Got() []string { return Texts(p.Messages()) }
 
 // Await is Got after at least n messages have arrived. A probe that answers a request keeps it a
 // moment later.
@@ -175,13 +175,14 @@ func (p *Probe) Await(t testing.TB, n int) []string {
 	for range n {
 		first = append(first, Next[any](t, p))
 	}
-	return texts(append(first, p.Messages()...))
+	return Texts(append(first, p.Messages()...))
 }
 
 // markers matches the protocol markers in a printed message.
 var markers = regexp.MustCompile(`To\w+:\{marker:\{\}\} ?`)
 
-func texts(msgs []any) []string {
+// Texts formats messages as Got does.
+func Texts[M any](msgs []M) []string {
 	var all []string
 	for _, m := range msgs {
 		v := reflect.Indirect(reflect.ValueOf(m))
