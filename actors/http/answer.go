@@ -1,7 +1,6 @@
 package http
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -23,10 +22,6 @@ type answer struct {
 	raw      *raw
 	encoding *encoding
 	stream   func(http.ResponseWriter) // writes the body itself
-	later    *waitingQuery             // a blocking query that makes the answer later
-
-	// same reports whether a repeated request would get the same answer. Optional.
-	same func(context.Context) bool
 
 	// onSent is called after the whole answer has been sent.
 	onSent func()

@@ -89,7 +89,7 @@ func Handler(ctx context.Context, cfg Config) http.Handler {
 	return newAPI(ctx, cfg, cfg.Logger, settings)
 }
 
-// ServeHTTP implements http.Handler. A blocking query may wait after ServeHTTP has returned.
+// ServeHTTP implements http.Handler.
 func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	out := &writer{ResponseWriter: w}
 	r := &request{Request: hr, api: a, out: out, start: time.Now()}
@@ -110,9 +110,6 @@ func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	case v == nil:
 		a.respond(out, r, &answer{header: http.Header{"Allow": {rt.allow()}}})
 		return
-	case v.streams && transport.HandToNetHTTP(out):
-		r.deferred = true
-		return
 	}
 	r.beginShare(v)
 	release, err := a.takeSlot(r, v)
@@ -120,37 +117,27 @@ func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 		a.respondError(out, r, err)
 		return
 	}
-	defer func() {
-		if !r.deferred {
-			release()
-		}
-	}()
+	defer release()
 	ans, err := a.handle(r, v)
-	switch {
-	case err != nil:
-		a.respondError(out, r, a.badTokens.slowDown(r, err))
-	case ans.later != nil:
-		r.deferred = transport.Wait(out, func(w *transport.Waiting) { a.serveWaiting(ans.later, w, release) })
-	default:
-		a.respond(out, r, ans)
+	if r.ProtoMajor == 1 && a.stopping.Load() { // the drain may answer a blocking query before net/http shuts down
+		out.Header().Set("Connection", "close")
 	}
+	if err != nil {
+		a.respondError(out, r, a.badTokens.slowDown(r, err))
+		return
+	}
+	a.respond(out, r, ans)
 }
 
-// finish is deferred by the function that answers a request. After a panic it answers itself. It writes the log and the metrics,
-// unless the request is answered later.
+// finish is deferred by ServeHTTP. After a panic it answers itself. It writes the log and the metrics.
 func (a *api) finish(w *writer, r *request) {
 	defer r.memory.Close()
 	defer func() { // also when the connection is closed after a panic
-		if !r.deferred {
-			r.share.End()
-			a.auditor.record(r)
-		}
+		r.share.End()
+		a.auditor.record(r)
 	}()
 	if reason := recover(); reason != nil {
 		a.handlePanic(w, r, reason)
-	}
-	if r.deferred {
-		return
 	}
 	a.logRequest(r)
 	if r.route != nil {
@@ -190,7 +177,7 @@ func (a *api) measure(r *request) {
 	} else {
 		metric.APIRequest.With(methodLabel(r.Method), r.route.label()).Since(r.start)
 	}
-	if r.out != nil && r.out.status >= http.StatusInternalServerError { // a repeated answer has no out, and was no error
+	if r.out.status >= http.StatusInternalServerError {
 		metric.APIError.With(methodLabel(r.Method), r.route.label()).Add(1)
 	}
 }
@@ -211,11 +198,11 @@ func methodLabel(method string) string {
 func (a *api) respondNoRoute(w *writer, r *request) {
 	clean := cleanPath(r.URL.Path)
 	if _, ok := a.routes[clean+"/"]; ok {
-		redirect(w, r, clean+"/", http.StatusTemporaryRedirect)
+		a.redirect(w, r, clean+"/", http.StatusTemporaryRedirect)
 		return
 	}
 	if clean != r.URL.Path && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
-		redirect(w, r, clean, http.StatusMovedPermanently)
+		a.redirect(w, r, clean, http.StatusMovedPermanently)
 		return
 	}
 	a.respondError(w, r, notFound(r.URL.Path))

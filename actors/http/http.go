@@ -128,7 +128,6 @@ func (a *httpActor) transport() transport.Config {
 		ReadHeaderTimeout: a.cfg.Limits.ReadHeaderTimeout,
 		HandshakeTimeout:  a.cfg.Limits.HandshakeTimeout,
 		IdleTimeout:       a.cfg.Limits.IdleTimeout,
-		WriteTimeout:      a.cfg.Limits.WriteTimeout,
 		MaxConnsPerClient: func() int { return settings.Load().MaxConnsPerClient },
 		ClientErrors:      a.shared.clientErrors,
 	}

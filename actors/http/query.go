@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/messages/wire"
@@ -27,8 +26,7 @@ type query[A, R any] struct {
 	// QueryMeta of a cached reply is not filled in. Without encodingName, show runs for every
 	// request.
 	encodingName func(*request) string
-	// cacheable says that the answer is kept for later requests that do not block. The answer to a client
-	// that repeats its request is kept in any case.
+	// cacheable says that the answer is kept for later requests that do not block.
 	cacheable bool
 
 	tenancy             tenancyRule
@@ -60,14 +58,6 @@ func (q query[A, R]) handle(r *request) (*answer, error) {
 	if err := q.args(r, args); err != nil {
 		return nil, err
 	}
-	if later := q.wait(r, args, opts); later != nil {
-		return &answer{later: later}, nil
-	}
-	return q.run(r, args, opts)
-}
-
-// run executes the read, waits for the reply, and makes the answer.
-func (q query[A, R]) run(r *request, args *A, opts *wire.QueryOptions) (*answer, error) {
 	result, err := q.execute(r, args, opts)
 	if err != nil {
 		if !q.plainErrors {
@@ -78,38 +68,7 @@ func (q query[A, R]) run(r *request, args *A, opts *wire.QueryOptions) (*answer,
 	if cfg := &r.api.cfg; cfg.TranslateWANAddrs && any(args).(wire.Request).RequestDatacenter() != cfg.Facts.Datacenter {
 		translate(result.Reply)
 	}
-	ans, err := q.answer(r, opts, result)
-	if err == nil && result.Cached != nil && transport.Repeated(r.out) && ans.header.Get("X-Cache") != "MISS" && r.mayBypass() {
-		ans.same = r.unchangedIf(new(result).Same) // a copy, so that other results stay on the stack
-	}
-	return ans, err
-}
-
-// mayBypass reports whether repetitions of the request may get a stored response. They then get no line in the log or in the audit log,
-// and are never delayed. So HTTPS, which is where clients do not trust each other, allows that only for a lone caller.
-func (r *request) mayBypass() bool {
-	return r.api.auditor == nil && !r.api.logsRequests() && (r.TLS == nil || !r.share.Contended())
-}
-
-// unchangedIf returns the function same of an answer to this request. It reports whether the answer would be the same if the
-// client repeated the request now. sameResult reports that for the result of the read; the rest depends on the settings of this
-// listener and on the token.
-func (r *request) unchangedIf(sameResult func(context.Context) bool) func(context.Context) bool {
-	a, settings, token := r.api, r.api.settings.Load(), r.token()
-	secret := a.secretFor(token)
-	again := &request{Request: &http.Request{Method: r.Method, TLS: r.TLS}, api: a, route: r.route, share: r.share}
-	repeats := 0
-	return func(ctx context.Context) bool {
-		again.start = time.Now()
-		if !again.mayBypass() || a.settings.Load() != settings || a.draining.Err() != nil || a.secretFor(token) != secret || !sameResult(ctx) {
-			return false
-		}
-		a.measure(again)
-		if repeats++; repeats%repeatBatch == 0 {
-			again.share.Repeated(repeatBatch)
-		}
-		return true
-	}
+	return q.answer(r, opts, result)
 }
 
 // answer makes the answer for a result, with the headers of a read. It uses the cached encoding if there is one.
@@ -171,7 +130,7 @@ func (q query[A, R]) execute(r *request, args *A, opts *wire.QueryOptions) (disp
 		defer context.AfterFunc(draining, cancel)()
 		ctx = untilDrain
 	}
-	result, err := dispatch.ReadShared(ctx, r.access(), q.read, args, q.cacheable || transport.Repeated(r.out))
+	result, err := dispatch.ReadShared(ctx, r.access(), q.read, args, q.cacheable)
 	if err != nil && opts.MinQueryIndex > 0 && draining.Err() != nil && !opts.RequireConsistent {
 		// The drain ended the wait, and the read failed because this server no longer knows a
 		// leader. Answer with the state of this server, which the query was waiting on.

@@ -1,7 +1,6 @@
 package http
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -9,10 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
-
-	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
@@ -23,11 +19,10 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// TestRepeatedRequest repeats a request on a connection, so that its answer is kept. Every change that
+// TestRepeatedRequest repeats a request on a connection. Every change that
 // concerns the answer must show at once.
 func TestRepeatedRequest(t *testing.T) {
 	s := newTestAgent(t)
-	s.cfg.Logger = zap.NewNop() // the log of the tests has a line for each request, which needs the request
 	addr, _, socks := s.listen(t)
 	c, writer := dialRaw(t, socks), client(t)
 	ask := func(path, token string) (status int, body string, h http.Header) {
@@ -46,7 +41,6 @@ func TestRepeatedRequest(t *testing.T) {
 		}
 		return resp.StatusCode, string(text), resp.Header
 	}
-	before := s.cfg.Invoker.Answers().Stats().Evaluated
 	for _, value := range []string{"1", "22", "333"} {
 		mustDo(t, writer, "PUT", socks.url(anyPort, "/v1/kv/k"), value)
 		index := ""
@@ -57,9 +51,6 @@ func TestRepeatedRequest(t *testing.T) {
 			}
 			index = h.Get("X-Consul-Index")
 		}
-	}
-	if n := s.cfg.Invoker.Answers().Stats().Evaluated - before; n > 3 {
-		t.Errorf("%d evaluations for three values", n)
 	}
 	addr.Tell(&messages.Reconfigure{HTTP: messages.HTTPConfig{ResponseHeaders: map[string]string{"X-New": "yes"}}})
 	await(t, "the new header", func() bool { _, _, h := ask("/v1/kv/k?raw", ""); return h.Get("X-New") == "yes" })
@@ -83,11 +74,10 @@ func TestRepeatedRequest(t *testing.T) {
 	}
 }
 
-// TestRepeatedRequestWithToken: a token that loses its rights ends the kept answers, too, and so does
-// another token that the agent uses for requests without one.
+// TestRepeatedRequestWithToken: a token that loses its rights is denied on an open connection, and so is
+// a request without one when the agent loses its default token.
 func TestRepeatedRequestWithToken(t *testing.T) {
 	s := newTestAgent(t)
-	s.cfg.Logger = zap.NewNop()
 	var mayRead sync.Map // secrets
 	s.cfg.Invoker = dispatch.New(dispatch.Config{
 		Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Raft: s.cfg.Raft, Follow: func(q *querycache.Query) { go q.Follow(t.Context()) },
@@ -130,26 +120,6 @@ func TestRepeatedRequestWithToken(t *testing.T) {
 	ask(without, "", http.StatusOK)
 	own.Publish(messages.NewAgentTokens(nil))
 	ask(without, "", http.StatusForbidden)
-}
-
-// TestStoredResponsesAndFairShares checks that an HTTPS client cannot avoid the scheduler by repeating one request.
-func TestStoredResponsesAndFairShares(t *testing.T) {
-	s := newTestAgent(t)
-	s.cfg.Logger = zap.NewNop()
-	a := s.api(t)
-	a.log = s.cfg.Logger
-	synctest.Test(t, func(t *testing.T) {
-		a.cfg.Invoker = dispatch.New(dispatch.Config{})
-		r := &request{Request: httptest.NewRequest(http.MethodGet, "https://agent/v1/kv/k", nil), api: a, route: a.routes["/v1/kv/"]}
-		r.share = a.cfg.Invoker.Scheduler().Begin(fair.Caller{Accessor: "first"}, netip.Addr{}, "route")
-		same := r.unchangedIf(func(context.Context) bool { return true })
-		for i, caller := range []string{"first", "second"} {
-			a.cfg.Invoker.Scheduler().Begin(fair.Caller{Accessor: caller}, netip.Addr{}, "route").End()
-			if got := same(t.Context()); got != (i == 0) {
-				t.Errorf("after the %s caller, the stored response is used: %t", caller, got)
-			}
-		}
-	})
 }
 
 // TestForwardedReadTakesATurn checks that a read that another agent has evaluated still passes the scheduler.

@@ -15,7 +15,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/request/fair"
 	"github.com/actor-consul/consul/actors/lib/request/memory"
 	"github.com/actor-consul/consul/actors/lib/rules/unknownfield"
@@ -35,7 +34,6 @@ type request struct {
 	start         time.Time
 	accessor      string // of the client's token, for the audit log
 	needsAccessor bool   // the request is parsed, and the auditor has not resolved its token yet
-	deferred      bool   // it is answered after ServeHTTP has returned
 	memory        memory.Account
 	address       netip.Addr     // set by identify
 	owner         string         // the accessor ID for fair shares, which may be out of date; set by identify
@@ -130,13 +128,6 @@ func (r *request) readBody(limit int64, key string) error {
 	if limit == 0 || r.Body == nil {
 		return nil
 	}
-	if body, ok := transport.Body(r.Request); ok {
-		if int64(len(body)) > limit {
-			return tooLarge(int64(len(body)), limit, key)
-		}
-		r.body = body
-		return nil
-	}
 	if r.ContentLength > limit {
 		return tooLarge(r.ContentLength, limit, key)
 	}
@@ -168,7 +159,7 @@ func incompleteBody(cause error) error {
 // limitUnreadBody sets a read deadline for an HTTP/1 request with a body. net/http reads the rest of a body before it sends the
 // response, so the deadline must stay until the body is complete, even if the request is rejected. net/http then clears it.
 func limitUnreadBody(w http.ResponseWriter, r *http.Request, timeout time.Duration) {
-	if _, received := transport.Body(r); !received && r.ContentLength != 0 && r.ProtoMajor == 1 {
+	if r.ContentLength != 0 && r.ProtoMajor == 1 {
 		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(timeout)) // tests have no connection to set it on
 	}
 }

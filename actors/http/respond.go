@@ -89,14 +89,14 @@ func (a *api) respond(w *writer, r *request, ans *answer) {
 	}
 	if limit := r.share.DelayedBy(); limit != nil {
 		h.Set("X-Consul-Delayed", "limit: "+*limit+", caller: "+r.share.Caller().String())
-	} else if ans.same != nil {
-		transport.Keep(w, ans.same)
 	}
 	if ans.encoding != nil {
 		defer e.memory.Use(&r.memory, int64(len(e.body)))()
 	}
 	w.flushLater = (ans.meta != nil || ans == trueAnswer) && a.mayFlushLater(r)
-	a.writeBody(w, cmp.Or(e.status, http.StatusOK), compress(h, r.Request, e))
+	body := compress(h, r.Request, e)
+	transport.LimitSendBuffer(r.Request, len(body))
+	a.writeBody(w, cmp.Or(e.status, http.StatusOK), body)
 }
 
 // mayFlushLater reports whether net/http may send a response after the handler has returned. In HTTP/2, an earlier flush costs
@@ -119,10 +119,6 @@ func (a *api) writeBody(w *writer, status int, body []byte) {
 	w.WriteHeader(status)
 	// Errors are ignored: tests have no connection to set a deadline on, and a client that has
 	// closed its connection cannot get an error.
-	if transport.CanWait(w) { // the connection limits the time, and takes the body as a whole
-		_, _ = w.Write(body)
-		return
-	}
 	control := http.NewResponseController(w)
 	for {
 		_ = control.SetWriteDeadline(time.Now().Add(a.cfg.Limits.WriteTimeout))
@@ -176,9 +172,9 @@ func setMeta(h http.Header, m *wire.QueryMeta, level string) {
 }
 
 // redirect answers with status 301 and the cleaned path.
-func redirect(w *writer, r *request, path string, status int) {
+func (a *api) redirect(w *writer, r *request, path string, status int) {
 	to := *r.URL
 	to.Path, to.RawPath = path, ""
 	w.Header().Set("Location", to.RequestURI())
-	w.WriteHeader(status)
+	a.writeBody(w, status, nil)
 }

@@ -31,7 +31,6 @@ type verb struct {
 	longLived bool         // the request may last as long as the agent, so a drain does not wait for it
 	duration  metric.Timer // set by newRouteTable
 	name      string       // the method and the path; set by newRouteTable
-	streams   bool         // the request or its answer is a stream, or is too large to be kept in memory
 
 	ttlStatus func(*request) string // returns the status that a TTL update reports; nil for other verbs
 }
@@ -214,13 +213,7 @@ func del(h handler) verb { return verb{method: http.MethodDelete, handle: h} }
 
 // longLived marks a verb whose requests may last as long as the agent.
 func longLived(v verb) verb {
-	v.longLived, v.streams = true, true
-	return v
-}
-
-// streams marks a verb whose requests or answers are not kept in memory as a whole.
-func streams(v verb) verb {
-	v.streams = true
+	v.longLived = true
 	return v
 }
 
@@ -316,7 +309,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/health/ingress/", get(healthIngress)),
 		at("/v1/health/changes", get(healthChanges)),
 		at("/v1/health/history", get(healthHistory)),
-		at("/v1/health/stream", streams(get(healthStream))), // not longLived: a leave waits for its last event
+		at("/v1/health/stream", get(healthStream)), // not longLived: a leave waits for its last event
 		at("/v1/health/state/", get(healthState)),
 
 		at("/v1/kv/", get(kvRead), withBody(put(kvPut), valueBody), del(kvDelete)),
@@ -378,7 +371,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/internal/ui/mesh", get(uiMesh)),
 		at("/v1/internal/ui/proxy-troubles", get(proxyErrors)),
 		at("/v1/internal/ui/exported-services", get(uiExportedServices)),
-		at("/v1/internal/ui/metrics-proxy/", streams(get(metricsProxy).needing(anyone))),
+		at("/v1/internal/ui/metrics-proxy/", get(metricsProxy).needing(anyone)),
 		at("/v1/discovery-chain/", get(discoveryChain), withBody(post(discoveryChain), defaultBody)),
 		at("/v1/internal/federation-states", get(federationStates)),
 		at("/v1/internal/federation-states/mesh-gateways", get(federationGateways)),
@@ -392,7 +385,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/exported-services", get(exportedServices)),
 		at("/v1/imported-services", get(importedServices)),
 
-		at("/v1/snapshot", streams(get(snapshotSave)), streams(streamedBody(put(snapshotRestore)))),
+		at("/v1/snapshot", get(snapshotSave), streamedBody(put(snapshotRestore))),
 		at("/v1/snapshot/isolation", get(snapshotIsolation)),
 		at("/v1/snapshot/stored", put(snapshotStored)),
 		at("/v1/snapshot/activate", put(snapshotActivate)),

@@ -23,9 +23,6 @@ func isUrgent(path string) bool {
 	return slices.ContainsFunc(urgentPaths, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 }
 
-// repeatBatch is how many repetitions of a stored response are counted together. Counting each would be much of its cost.
-const repeatBatch = 16
-
 // identifyTimeout is how long a token's first request waits for its own share. An operator's command often sends only one request.
 const identifyTimeout = 250 * time.Millisecond
 

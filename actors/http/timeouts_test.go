@@ -11,6 +11,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/messages"
 )
 
 // deadlineRecorder records the longest read and write timeouts that a handler sets.
@@ -39,6 +42,33 @@ func TestReadAndWriteTimeouts(t *testing.T) {
 			t.Errorf("timeouts: %s to read and %s to write", w.read, w.write)
 		}
 	})
+}
+
+// TestSlowClient sends a large response to a client that needs many write timeouts for it, and to one that stops reading.
+func TestSlowClient(t *testing.T) {
+	const part, parts = 64 << 10, 16
+	for pause, complete := range map[time.Duration]bool{8 * time.Second: true, 12 * time.Second: false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newTestAgent(t)
+			s.cfg.Limits.WriteTimeout, s.cfg.Limits.KVMaxValueSize = 10*time.Second, parts*part
+			s.api(t).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("PUT", "/v1/kv/a", strings.NewReader(strings.Repeat("x", parts*part))))
+			s.cfg.Addrs, s.cfg.OwnConns = nil, make(chan net.Conn)
+			_, parent := actortest.Parent[messages.HTTP](t, s.sys, New(s.cfg), Name)
+			actortest.AwaitReady(t, parent)
+			conn, served := net.Pipe()
+			defer conn.Close()
+			s.cfg.OwnConns <- served
+			fmt.Fprint(conn, "GET /v1/kv/a?raw HTTP/1.1\r\nHost: localhost\r\n\r\n")
+			got, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			for i := 0; i < parts && err == nil; i++ {
+				time.Sleep(pause)
+				_, err = io.CopyN(io.Discard, got.Body, part)
+			}
+			if (err == nil) != complete {
+				t.Errorf("with pauses of %s: %v", pause, err)
+			}
+		})
+	}
 }
 
 func TestStalledBodyGetsAResponse(t *testing.T) {

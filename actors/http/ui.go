@@ -43,9 +43,6 @@ func (a *api) uiRoutes() []route {
 	}
 	for i := range all {
 		all[i].noAPIHeaders, all[i].ownWrites = true, true
-		for j := range all[i].verbs {
-			all[i].verbs[j].streams = true // such as a page that shows the log
-		}
 	}
 	return all
 }

@@ -25,7 +25,6 @@ func handleWith(h http.Handler) handler {
 		}
 		control := http.NewResponseController(r.out)
 		_ = control.SetReadDeadline(bodyDeadline(r)) // tests have no connection to set it on
-		r.Header = r.Header.Clone()                  // the connection's next request may share it
 		r.Header.Del("Range")                        // the whole response is compressed
 		out := &recorder{request: r, header: http.Header{}, status: http.StatusOK}
 		h.ServeHTTP(out, r.WithContext(ctx))

@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -179,31 +178,6 @@ func TestWaitingClientCloses(t *testing.T) {
 	s.awaitBlocked(t, 0)
 }
 
-// TestWaitingClientClosesAfterPipelining checks the same after the client has sent part of a
-// pipelined request.
-func TestWaitingClientClosesAfterPipelining(t *testing.T) {
-	for name, more := range map[string][]string{
-		"at_once":   {"GET / HTTP/1.1\r\n\r\n"},
-		"in_pieces": {"G", "E", "T /"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s, socks, put := listenWithKey(t)
-			index := put("1")
-			c := dialRaw(t, socks)
-			c.send(t, "/v1/kv/k?wait=10m&index="+index)
-			for _, piece := range more {
-				s.awaitBlocked(t, 1)
-				if _, err := io.WriteString(c.Conn, piece); err != nil {
-					t.Fatal(err)
-				}
-			}
-			s.awaitBlocked(t, 1)
-			c.Close()
-			s.awaitBlocked(t, 0)
-		})
-	}
-}
-
 // TestWaitingWithoutLeader has the server lose its leadership while a client waits. The client
 // gets the usual error and can use the connection for further requests.
 func TestWaitingWithoutLeader(t *testing.T) {
@@ -289,25 +263,5 @@ func TestWaitingDrain(t *testing.T) {
 	}
 	if _, err := c.in.ReadByte(); err != io.EOF {
 		t.Errorf("the connection: %v", err)
-	}
-}
-
-// TestReducedRequestKeepsToken: a query that waits is answered with the rights of the token that it
-// came with.
-func TestReducedRequestKeepsToken(t *testing.T) {
-	a := newTestAgent(t).api(t)
-	for target, header := range map[string]http.Header{
-		"/v1/kv/k":         {"X-Consul-Token": {"t"}},
-		"/v1/kv/k?x":       {"Authorization": {"Bearer t"}},
-		"/v1/kv/k?token=t": {"X-Consul-Token": {"other"}},
-	} {
-		r := &request{Request: httptest.NewRequest(http.MethodGet, target, nil), api: a}
-		r.Header = header
-		if err := r.parse(); err != nil {
-			t.Fatal(err)
-		}
-		if got := r.reduced().token(); got != "t" {
-			t.Errorf("%s with %v has the token %q while it waits", target, header, got)
-		}
 	}
 }

@@ -2,82 +2,51 @@ package transport
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
-	"net/http"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 )
 
-// accept serves the connections of a socket. It returns when the socket fails or is closed.
-func (s *Server) accept(ctx context.Context, l net.Listener, secure bool) error {
-	for {
-		nc, err := listener.Next(l)
-		if err != nil {
-			return err
-		}
-		c := &Conn{Conn: nc, server: s}
-		c.ctx = s.clients.connOpened(context.WithValue(ctx, http.LocalAddrContextKey, nc.LocalAddr()), nc)
-		serve := c.serve
-		if secure {
-			c.useTLS(s.tlsConfig)
-			serve = c.serveTLS
-		}
-		if s.add(c) {
-			go serve()
-		} else {
-			c.end()
-		}
-	}
+// acceptor wraps each connection of a socket in a Conn.
+type acceptor struct {
+	net.Listener
+	server *Server
+	secure bool
 }
 
-// add registers a connection, so that it is closed with the server. It returns false if the server is
-// closed.
-func (s *Server) add(c *Conn) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.closed {
-		s.conns[c] = struct{}{}
+// Accept implements net.Listener. It fails only if the socket is broken or closed.
+func (l acceptor) Accept() (net.Conn, error) {
+	socket, err := listener.Next(l.Listener)
+	if err != nil {
+		return nil, err
 	}
-	return !s.closed
+	c := &Conn{Conn: socket, socket: socket, server: l.server, mayGetTLS: !l.secure}
+	c.opened.begun = true
+	if !l.secure {
+		return c, nil
+	}
+	below := &tlsSocket{lingeringConn: &lingeringConn{Conn: socket}, conn: c}
+	secure := tls.Server(below, l.server.tlsConfig)
+	c.Conn = secure
+	return secureConn{c, secure, below}, nil
 }
 
-func (s *Server) remove(c *Conn) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.conns, c)
+// connKey is the context key of a request's Conn.
+type connKey struct{}
+
+// connOpened counts a connection that an acceptor has returned. It is the ConnContext of net/http.
+func (s *Server) connOpened(ctx context.Context, nc net.Conn) context.Context {
+	c, plain := nc.(*Conn)
+	if !plain {
+		c = nc.(secureConn).Conn
+	}
+	c.ctx = s.clients.connOpened(context.WithValue(ctx, connKey{}, c), c.socket)
+	return c.ctx
 }
 
-// interrupt closes a connection without waiting. A tls.Conn first sends an alert, which takes seconds if the client does not read.
-func (c *Conn) interrupt() {
-	if c.socket != nil {
-		go c.Close()
-	} else {
-		_ = c.Close()
-	}
-}
-
-// closeIdle closes the connections between two requests. Each other one is closed with its next response.
-func (s *Server) closeIdle() {
-	s.stopping.Store(true)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for c := range s.conns {
-		if c.state.CompareAndSwap(idle, closed) {
-			c.interrupt()
-		}
-	}
-}
-
-// closeAll closes all connections but those whose request waits. The Handler ends the waiting, and they
-// are closed with the response.
-func (s *Server) closeAll() {
-	s.closeIdle()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
-	for c := range s.conns {
-		if c.state.Load() != waiting {
-			c.interrupt()
-		}
-	}
+// connOf returns the connection of a request's context, or nil if no Server has received the request.
+func connOf(ctx context.Context) *Conn {
+	c, _ := ctx.Value(connKey{}).(*Conn)
+	return c
 }

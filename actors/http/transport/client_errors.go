@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
 	"github.com/actor-consul/consul/actors/lib/util/throttle"
 )
 
@@ -39,7 +40,7 @@ func (e *ClientErrors) refused(from, text string, fields ...zap.Field) {
 }
 
 // errorLog returns the logger for the errors of net/http. Failed TLS handshakes are logged
-// as warnings for the operator, other errors at level DEBUG.
+// as warnings for the operator, panics as errors, and other errors at level DEBUG.
 func (e *ClientErrors) errorLog() *log.Logger { return log.New(errorLog{e}, "", 0) }
 
 type errorLog struct{ *ClientErrors }
@@ -51,6 +52,9 @@ func (l errorLog) Write(line []byte) (int, error) {
 	from, reason, found := strings.Cut(about, ": ")
 	if ofTLS && found && reason != io.EOF.Error() { // EOF: the client only tests whether the port is open
 		l.refused(from, "rejected a connection to the HTTPS port", zap.String("reason", reason))
+	} else if about, panicked := strings.CutPrefix(text, "http: panic serving "); panicked { // net/http logs it while it recovers
+		reason, _, _ := strings.Cut(about, "\n")
+		panics.Log(l.log, "panic while serving a connection", reason)
 	} else {
 		l.log.Debug(text)
 	}

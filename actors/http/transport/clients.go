@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
@@ -139,6 +140,20 @@ func (c *clients) evict(client netip.Addr) *countedConn {
 	return oldest
 }
 
+// closeUnused evicts all connections that have had no request.
+func (c *clients) closeUnused() {
+	c.mu.Lock()
+	all := slices.Concat(slices.Collect(maps.Values(c.unused))...)
+	for _, conn := range all {
+		conn.evicted = true
+	}
+	clear(c.unused)
+	c.mu.Unlock()
+	for _, conn := range all {
+		_ = conn.socket.Close()
+	}
+}
+
 // removeUnused requires the lock.
 func (c *clients) removeUnused(conn *countedConn) {
 	client := conn.owner.address
@@ -181,11 +196,13 @@ func markUsed(ctx context.Context) bool {
 	return true
 }
 
-// counting calls markUsed before each request.
+// counting calls markUsed before each request, and opened.expect for HTTP/1.
 func counting(h http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.ProtoMajor == 2 { // each request has a new goroutine, and this is its first handler
 			listener.GrowStack[listener.Stack16KiB]()
+		} else {
+			connOf(r.Context()).opened.expect()
 		}
 		open := markUsed(r.Context())
 		if !open {
@@ -198,11 +215,8 @@ func counting(h http.Handler) http.HandlerFunc {
 // connStateChanged removes a connection from the count when net/http closes it. It is the
 // ConnState of net/http.
 func (c *clients) connStateChanged(conn net.Conn, state http.ConnState) {
-	switch own := connOf(conn); {
-	case state == http.StateClosed:
+	if state == http.StateClosed {
 		c.connClosed(conn)
-	case state == http.StateActive && own != nil:
-		own.opened.expect()
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"testing"
 
 	"go.uber.org/zap"
@@ -35,11 +36,12 @@ func (c hookedConn) Read(b []byte) (int, error) {
 // there is no answer, and repeats the request elsewhere. It must not be executed here, too.
 func TestRequestOnClosedConnection(t *testing.T) {
 	var s *Server
+	closed := make(chan struct{})
 	s, err := Listen(Config{
 		Logger: zap.NewNop(), Addrs: []string{"127.0.0.1:0"}, MaxConnsPerClient: func() int { return 0 }, ClientErrors: NewClientErrors(zap.NewNop()),
 		Listen: func(network, address string) (net.Listener, error) {
 			l, err := net.Listen(network, address)
-			return hookedListener{l, func() { s.closeIdle() }}, err
+			return hookedListener{l, sync.OnceFunc(func() { s.clients.closeUnused(); close(closed) })}, err
 		},
 	})
 	if err != nil {
@@ -52,6 +54,7 @@ func TestRequestOnClosedConnection(t *testing.T) {
 	if b, err := in.ReadByte(); err == nil {
 		t.Errorf("answered %q", b)
 	}
+	<-closed
 	s.Shutdown(t.Context())
 	_, _ = io.Copy(io.Discard, c)
 }

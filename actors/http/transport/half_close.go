@@ -41,7 +41,7 @@ func (o *opened) begin() (early int) {
 	return early
 }
 
-// expect is called when net/http has read the head of a request. Its response may be opened early.
+// expect is called before the Handler gets an HTTP/1 request. Its response may be opened early.
 func (o *opened) expect() {
 	o.writing.Lock()
 	defer o.writing.Unlock()
@@ -66,7 +66,6 @@ func (c *Conn) openMore() (next time.Time, there bool) {
 	case o.next.IsZero():
 		o.next = now.Add(pauses[0])
 	case !now.Before(o.next):
-		c.allowWrite()
 		if _, err := io.WriteString(c.Conn, opening[o.early:o.early+1]); err != nil {
 			return now, false
 		}
@@ -82,7 +81,13 @@ func (c *Conn) openMore() (next time.Time, there bool) {
 // stream ends with the writing side of the client. A response that begins later ends if it pauses for maxSilence.
 func (c *Conn) outlive() error {
 	if c.opened.hasBegun() {
-		return io.EOF
+		// The Handler may be about to start or to return, and io.EOF would also cancel all pipelined requests.
+		if !c.readDeadline.sleep(time.Now().Add(pauses[0])) {
+			return os.ErrDeadlineExceeded
+		}
+		if c.opened.hasBegun() {
+			return io.EOF
+		}
 	}
 	var begun bool
 	var writes uint64
@@ -149,10 +154,7 @@ func (c *Conn) SetReadDeadline(t time.Time) error {
 
 // Close implements net.Conn.
 func (c *Conn) Close() error {
-	c.readDeadline.set(past)
-	if c.socket != nil {
-		c.socket.timed.Store(false) // tls.Conn sets a shorter deadline for its closing alert
-	}
+	c.readDeadline.set(time.Now())
 	return c.Conn.Close()
 }
 

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -15,42 +16,22 @@ import (
 )
 
 // TestHalfClose: a client closes its writing side while its request waits, and gets the whole answer. One that closes the connection
-// ends the request. Both are the same for a request that net/http serves.
+// ends the request.
 func TestHalfClose(t *testing.T) {
 	ended := make(chan bool, 1)
 	proceed := make(chan bool)
 	s, _ := startServer(t, 0, func(w http.ResponseWriter, r *http.Request) {
-		wait := func(done <-chan struct{}) {
-			select {
-			case <-proceed:
-				ended <- false
-			case <-done:
-				ended <- true
-			}
-			answerWith(w, r.URL.Path)
+		select {
+		case <-proceed:
+			ended <- false
+		case <-r.Context().Done():
+			ended <- true
 		}
-		if r.URL.Path != "/wait" || !Wait(w, func(w *Waiting) {
-			wake := make(chan struct{})
-			go func() {
-				<-proceed
-				close(wake)
-				w.Wake()
-			}()
-			woken := w.Sleep(time.Now().Add(time.Minute))
-			if !woken {
-				proceed <- true
-				<-wake
-			}
-			ended <- !woken
-			answerWith(w, r.URL.Path)
-		}) {
-			wait(r.Context().Done())
-		}
+		answerWith(w, r.URL.Path)
 	})
 	for _, tt := range []struct{ name, request string }{
-		{"waiting", "GET /wait HTTP/1.1\r\nHost: x\r\n\r\n"},
-		{"context", "GET /context HTTP/1.1\r\nHost: x\r\n\r\n"},
-		{"net_http", "GET /context HTTP/1.0\r\n\r\n"},
+		{"http_1.1", "GET /wait HTTP/1.1\r\nHost: x\r\n\r\n"},
+		{"http_1.0", "GET /wait HTTP/1.0\r\n\r\n"},
 		{"line_feeds", "GET /wait HTTP/1.1\nHost: x\n\n"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -85,15 +66,52 @@ func TestHalfClose(t *testing.T) {
 	}
 }
 
+// TestHalfCloseAfterPipelining checks that the end of the input cancels none of the requests before it, even if it is read after a
+// response was flushed.
+func TestHalfCloseAfterPipelining(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, server := net.Pipe()
+		c := pipeThrough(t, Config{Addrs: []string{"127.0.0.1:0"}}, client, &halfClosed{Conn: server}, func(w http.ResponseWriter, r *http.Request) {
+			answerWith(w, fmt.Sprint(r.URL.Path, r.Context().Err()))
+			_ = http.NewResponseController(w).Flush()
+			time.Sleep(time.Millisecond)
+		})
+		requests := bufio.NewWriter(c)
+		send(t, requests, "/1", "/2", "/3")
+		_ = requests.Flush()
+		in := bufio.NewReader(c)
+		for _, want := range []string{"200 /1<nil>", "200 /2<nil>", "200 /3<nil>"} {
+			if got := receive(t, in); got != want {
+				t.Errorf("%q, want %q", got, want)
+			}
+		}
+		if _, err := in.ReadByte(); err != io.EOF {
+			t.Errorf("afterwards: %v", err)
+		}
+	})
+}
+
+// halfClosed is a connection whose input ends shortly after the first read.
+type halfClosed struct {
+	net.Conn
+	read bool
+}
+
+func (c *halfClosed) Read(b []byte) (int, error) {
+	if c.read {
+		time.Sleep(time.Microsecond)
+		return 0, io.EOF
+	}
+	c.read = true
+	return c.Conn.Read(b)
+}
+
 // TestSilentStreamEnds has a client that disconnects just before its response begins. No later write reveals that.
 func TestSilentStreamEnds(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	proceed, ended := make(chan bool), make(chan bool)
 	s, _ := startServer(t, 0, func(w http.ResponseWriter, r *http.Request) {
-		if HandToNetHTTP(w) {
-			return
-		}
 		<-proceed
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()

@@ -17,6 +17,13 @@ import (
 // pipeTo starts a Server with one socket in memory, and returns a connection to it.
 func pipeTo(t *testing.T, cfg Config, h http.HandlerFunc) net.Conn {
 	t.Helper()
+	client, server := net.Pipe()
+	return pipeThrough(t, cfg, client, server, h)
+}
+
+// pipeThrough is pipeTo with the given ends of the connection.
+func pipeThrough(t *testing.T, cfg Config, client, server net.Conn, h http.HandlerFunc) net.Conn {
+	t.Helper()
 	socket := listener.NewQueue(make(chan net.Conn))
 	cfg.Logger, cfg.ClientErrors, cfg.MaxConnsPerClient = zap.NewNop(), NewClientErrors(zap.NewNop()), func() int { return 0 }
 	cfg.Listen = func(string, string) (net.Listener, error) { return socket, nil }
@@ -25,7 +32,6 @@ func pipeTo(t *testing.T, cfg Config, h http.HandlerFunc) net.Conn {
 		t.Fatal(err)
 	}
 	s.Serve(t.Context(), h, func(err error) { t.Errorf("the socket failed: %v", err) })
-	client, server := net.Pipe()
 	t.Cleanup(func() {
 		client.Close()
 		s.Close()
@@ -43,33 +49,27 @@ func closedAfter(c net.Conn) time.Duration {
 }
 
 func TestIdleTimeout(t *testing.T) {
-	for _, path := range []string{"/", "/net/http"} {
-		for idle, want := range map[time.Duration]time.Duration{0: 24 * time.Hour, time.Minute: time.Minute} {
-			synctest.Test(t, func(t *testing.T) {
-				c := pipeTo(t, Config{Addrs: []string{"127.0.0.1:0"}, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: idle}, func(w http.ResponseWriter, r *http.Request) {
-					if r.URL.Path == "/slow" {
-						time.Sleep(time.Hour)
-					}
-					if r.URL.Path == "/net/http" && CanWait(w) {
-						HandToNetHTTP(w)
-						return
-					}
-					w.Header().Set("Content-Length", "0")
-					w.WriteHeader(http.StatusOK)
-				})
-				in := bufio.NewReader(c)
-				for _, next := range []string{path, "/slow", path} { // the timeout restarts with each request, and spares a slow one
-					send(t, c, next)
-					receive(t, in)
-					time.Sleep(40 * time.Second)
+	for idle, want := range map[time.Duration]time.Duration{0: 24 * time.Hour, time.Minute: time.Minute} {
+		synctest.Test(t, func(t *testing.T) {
+			c := pipeTo(t, Config{Addrs: []string{"127.0.0.1:0"}, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: idle}, func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/slow" {
+					time.Sleep(time.Hour)
 				}
-				send(t, c, path)
-				receive(t, in)
-				if got := closedAfter(c); got != want {
-					t.Errorf("%s with an idle timeout of %s: closed after %s, want %s", path, idle, got, want)
-				}
+				w.Header().Set("Content-Length", "0")
+				w.WriteHeader(http.StatusOK)
 			})
-		}
+			in := bufio.NewReader(c)
+			for _, next := range []string{"/", "/slow", "/"} { // the timeout restarts with each request, and spares a slow one
+				send(t, c, next)
+				receive(t, in)
+				time.Sleep(40 * time.Second)
+			}
+			send(t, c, "/")
+			receive(t, in)
+			if got := closedAfter(c); got != want {
+				t.Errorf("with an idle timeout of %s: closed after %s, want %s", idle, got, want)
+			}
+		})
 	}
 }
 

@@ -1,11 +1,12 @@
 package transport
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"net"
 	"runtime"
-	"sync/atomic"
 	"time"
 )
 
@@ -13,11 +14,6 @@ import (
 type tlsSocket struct {
 	*lingeringConn
 	conn *Conn // above the tls.Conn
-
-	// timed is true while the socket sets its own write deadlines. A timeout breaks a tls.Conn permanently, and a tls.Conn also writes
-	// while it reads, to respond to a key update. So the deadline is renewed here, for each record.
-	timed      atomic.Bool
-	writeUntil writeDeadline // tls.Conn serializes its writes
 
 	http2 bool // set after the handshake
 	begun bool // the client has sent data; tls.Conn serializes its reads
@@ -38,9 +34,6 @@ const http2Buffer = 4 << 10
 
 // Write implements net.Conn.
 func (s *tlsSocket) Write(record []byte) (int, error) {
-	if s.timed.Load() {
-		s.writeUntil.renew(s.Conn, s.conn.server.writeTimeout)
-	}
 	if s.http2 && len(record) < http2Buffer && !s.conn.server.stopping.Load() {
 		// The connection's other handlers can now queue their frames, which then share the next write. Otherwise each response
 		// takes up to two system calls.
@@ -49,51 +42,36 @@ func (s *tlsSocket) Write(record []byte) (int, error) {
 	return s.Conn.Write(record)
 }
 
-// useTLS wraps a new connection in TLS.
-func (c *Conn) useTLS(config *tls.Config) {
-	c.socket = &tlsSocket{lingeringConn: &lingeringConn{Conn: c.Conn}, conn: c}
-	c.Conn, c.writeUntil = tls.Server(c.socket, config), never
+// secureConn is a Conn with TLS. net/http treats it like a tls.Conn because of its methods.
+type secureConn struct {
+	*Conn
+	tls   *tls.Conn
+	below *tlsSocket
 }
 
-// serveTLS runs the handshake, and then serves HTTP/1.1. It hands any other connection to net/http, which serves HTTP/2. After a failed
-// handshake, net/http gets the same error from the tls.Conn, logs it, and responds to a client that has sent plain HTTP.
-func (c *Conn) serveTLS() {
-	secure := c.Conn.(*tls.Conn)
+// HandshakeContext applies the handshake timeout. net/http logs an error, and responds to a client that has sent plain HTTP.
+func (c secureConn) HandshakeContext(context.Context) error {
 	if limit := c.server.handshakeTimeout; limit > 0 {
 		_ = c.SetDeadline(time.Now().Add(limit)) // if this fails, the handshake also fails
 	}
-	var err error
-	if !c.handle(new(requestContext), func() { err = c.whileIdle(secure.Handshake) }) || c.state.Load() == closed || errors.Is(err, net.ErrClosed) {
-		c.end()
-		return
+	err := c.tls.Handshake()
+	if errors.Is(err, net.ErrClosed) { // the server has closed the connection, so there is no client error to log
+		return io.EOF
 	}
 	_ = c.SetDeadline(time.Time{})
-	state := secure.ConnectionState()
-	if protocol := state.NegotiatedProtocol; err != nil || protocol != "" && protocol != "http/1.1" {
-		c.socket.http2 = protocol == "h2"
-		c.passToNetHTTP(secure)
-		return
-	}
-	c.tls = &state
-	c.socket.timed.Store(true)
-	c.serve()
+	c.below.http2 = c.ConnectionState().NegotiatedProtocol == "h2"
+	return err
 }
 
-// secureConn is a Conn with TLS that net/http serves.
-type secureConn struct{ *Conn }
+// ConnectionState is where net/http gets the protocol and Request.TLS.
+func (c secureConn) ConnectionState() tls.ConnectionState { return c.tls.ConnectionState() }
 
-// ConnectionState is where net/http gets Request.TLS.
-func (c secureConn) ConnectionState() tls.ConnectionState { return *c.tls }
-
-// connOf returns the Conn that has accepted a connection of net/http, or nil.
-func connOf(nc net.Conn) *Conn {
-	switch nc := nc.(type) {
-	case *Conn:
-		return nc
-	case secureConn:
-		return nc.Conn
-	case *tls.Conn:
-		return nc.NetConn().(*tlsSocket).conn
+// Close implements net.Conn. A tls.Conn first sends an alert, which takes seconds if the client does not read. A stopping server does not
+// wait for that.
+func (c secureConn) Close() error {
+	if c.server.stopping.Load() {
+		go c.Conn.Close()
+		return nil
 	}
-	return nil
+	return c.Conn.Close()
 }

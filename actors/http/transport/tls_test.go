@@ -27,10 +27,9 @@ func TestOverTLS(t *testing.T) {
 	}
 	certificates = []tls.Certificate{pair}
 	for name, test := range map[string]func(*testing.T){
-		"SameAsNetHTTP": TestSameAsNetHTTP, "DelaysOfNetHTTP": TestDelaysOfNetHTTP, "UnfinishedHeadFillsBuffer": TestUnfinishedHeadFillsBuffer,
-		"RefusedBeforeTheEnd": TestRefusedBeforeTheEnd, "HalfClose": TestHalfClose, "IdleTimeout": TestIdleTimeout, "Keep": TestKeep,
-		"Wait": TestWait, "SleepEnds": TestSleepEnds, "ClientGone": TestClientGone, "Shutdown": TestShutdown, "CloseWhileWaiting": TestCloseWhileWaiting,
-		"WriteTimeout": testWriteTimeout, "PipelinedInOneRecord": testPipelinedInOneRecord, "ConnectionLimit": testConnectionLimit,
+		"SameAsNetHTTP": TestSameAsNetHTTP, "UnfinishedHeadFillsBuffer": TestUnfinishedHeadFillsBuffer, "RefusedBeforeTheEnd": TestRefusedBeforeTheEnd,
+		"HalfClose": TestHalfClose, "IdleTimeout": TestIdleTimeout, "Shutdown": TestShutdown, "CloseEndsRequests": TestCloseEndsRequests,
+		"CloseDoesNotWait": testCloseDoesNotWait, "ConnectionLimit": testConnectionLimit,
 		"UnusedConnections": TestUnusedConnections, "HandshakeIsProtected": testHandshakeIsProtected,
 	} {
 		t.Run(name, test)
@@ -88,62 +87,29 @@ func describeTLS(s *tls.ConnectionState) string {
 	return fmt.Sprint(s.HandshakeComplete, s.Version, s.CipherSuite, s.ServerName, s.NegotiatedProtocol, s.PeerCertificates[0].SerialNumber)
 }
 
-// testWriteTimeout sends a large response to a client that needs many write timeouts for it, and then stops reading.
-func testWriteTimeout(t *testing.T) {
+// testCloseDoesNotWait has a client that does not read the closing alert.
+func testCloseDoesNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const part, parts = 64 << 10, 16
-		written := make(chan error, 1)
-		c := pipeTo(t, Config{Addrs: []string{"127.0.0.1:0"}, WriteTimeout: 10 * time.Second}, func(w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Length", fmt.Sprint(parts*part))
-			_, err := w.Write(make([]byte, parts*part))
-			written <- err
+		var ours *Server
+		c := pipeTo(t, Config{Addrs: []string{"127.0.0.1:0"}}, func(w http.ResponseWriter, r *http.Request) {
+			ours = connOf(r.Context()).server
+			answerWith(w, "/")
 		})
-		for _, read := range []int{parts, 2} {
-			send(t, c, "/")
-			resp, err := http.ReadResponse(bufio.NewReader(c), nil)
-			for i := 0; i < read && err == nil; i++ {
-				time.Sleep(8 * time.Second)
-				_, err = io.CopyN(io.Discard, resp.Body, part)
-			}
-			if writeErr := <-written; err != nil || isTimeout(writeErr) != (read < parts) {
-				t.Fatalf("the client reads %d parts: %v; the server: %v", read, err, writeErr)
-			}
+		send(t, c, "/")
+		receive(t, bufio.NewReader(c))
+		synctest.Wait()
+		start := time.Now()
+		if ours.Close(); time.Since(start) > 0 {
+			t.Errorf("Close took %s", time.Since(start))
 		}
 	})
-}
-
-// testPipelinedInOneRecord sends more than Conn's buffer holds, so that requests stay inside tls.Conn while earlier ones wait.
-func testPipelinedInOneRecord(t *testing.T) {
-	s, _ := startServer(t, 0, func(w http.ResponseWriter, r *http.Request) {
-		Wait(w, func(w *Waiting) {
-			w.Wake()
-			w.Sleep(time.Now().Add(time.Minute))
-			answerWith(w, r.URL.Path)
-		})
-	})
-	c, in := dial(t, s)
-	const requests = 400
-	record := bufio.NewWriterSize(c, 4*bufferSize)
-	for i := range requests {
-		send(t, record, fmt.Sprint("/", i))
-	}
-	if err := record.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	for i := range requests {
-		if got := receive(t, in); got != fmt.Sprint("200 /", i) {
-			t.Fatalf("response %d: %q", i, got)
-		}
-	}
 }
 
 // testConnectionLimit checks that a connection counts once in each protocol, even before its handshake, and that a drain closes it then.
 func testConnectionLimit(t *testing.T) {
 	for _, protocol := range []string{"HTTP/1.1", "HTTP/2.0"} {
 		s, logs := startServer(t, 1, func(w http.ResponseWriter, r *http.Request) {
-			if !HandToNetHTTP(w) {
-				answerWith(w, fmt.Sprint(r.Proto, Refused(r, ""), r.TLS != nil))
-			}
+			answerWith(w, fmt.Sprint(r.Proto, Refused(r, ""), r.TLS != nil))
 		})
 		silent, err := net.Dial("tcp", s.Addrs()[0].String())
 		if err != nil {
@@ -162,7 +128,7 @@ func testConnectionLimit(t *testing.T) {
 				t.Errorf("%q, %v, want %q", got, err, want)
 			}
 		}
-		s.closeIdle()
+		s.Shutdown(t.Context())
 		_ = silent.SetDeadline(time.Now().Add(30 * time.Second))
 		if _, err := silent.Read(make([]byte, 1)); !errors.Is(err, io.EOF) || logs.Len() != 0 {
 			t.Errorf("the connection without a handshake: %v; the log says %v", err, logs.All())

@@ -1,22 +1,10 @@
 // Package transport manages the sockets and connections of the HTTP listener.
 //
-//	clients ──▶ sockets (bind.go) ──▶ limit of connections per client (clients.go)
-//	  ──▶ TLS, if any (tls.go) ──▶ Conn (conn.go) ──ordinary request──▶ the Handler ──▶ one write (response.go)
-//	                                              ──any other─────────▶ net/http ──▶ the Handler
-//	                           ──HTTP/2───────────────────────────────▶ net/http ──▶ the Handler
+//	clients ──▶ sockets (bind.go) ──▶ limit of connections per client (clients.go) ──▶ TLS, if any (tls.go) ──▶ net/http ──▶ the Handler
 //
-// Conn serves what nearly all clients of Consul send, in less than half of the time of net/http: a
-// request that is received completely, and a response whose length is known. Its first request of
-// another kind hands the connection to net/http for good (queue.go). Both give the same answers;
-// TestSameAsNetHTTP, TestDelaysOfNetHTTP and FuzzSameAsNetHTTP compare them.
+// net/http parses all requests and writes all responses. A client that closes its writing side still gets its answer (half_close.go).
 //
-// A Handler may answer a request later (wait.go). Blocking queries do that, because they wait for a long
-// time, and net/http would spend two goroutines and 10 KiB of buffers on each.
-//
-// A client that closes its writing side still gets its answer (half_close.go).
-//
-// The package knows no routes and no actors. The Handler uses the interfaces of net/http, and
-// Refused, Body, HandToNetHTTP and Wait of this package. It must not change a request's Header, which later requests may share.
+// The package knows no routes and no actors. The Handler uses the interfaces of net/http, and Refused and LimitSendBuffer of this package.
 package transport
 
 import (
@@ -28,7 +16,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -61,8 +48,6 @@ type Config struct {
 	HandshakeTimeout time.Duration
 	// IdleTimeout closes a connection that has had no request for this long. Optional.
 	IdleTimeout time.Duration
-	// WriteTimeout is how long a client may read nothing of a response. Handlers limit it for the requests that net/http serves.
-	WriteTimeout time.Duration
 	// MaxConnsPerClient returns how many connections one IP address may have; 0: no limit. It
 	// is called for each new connection, so that a reload can change it. Required.
 	MaxConnsPerClient func() int
@@ -74,31 +59,22 @@ type Config struct {
 // Server has the sockets and connections of the HTTP actor. A restart of the actor makes a new
 // Server.
 type Server struct {
-	log          *zap.Logger
-	writeTimeout time.Duration
 	plain, tls   []net.Listener
 	own          *listener.Queue // the connections of this process itself
-	toNetHTTP    *listener.Queue // the connections that net/http has to serve
 	clients      *clients
 	clientErrors *ClientErrors
-	handler      http.Handler
 	http         *http.Server
 
 	tlsConfig        *tls.Config
 	handshakeTimeout time.Duration // 0: none
 
-	stopping atomic.Bool // each connection is closed when its request is answered
-
-	mu     sync.Mutex
-	conns  map[*Conn]struct{} // those that do not belong to net/http
-	closed bool
+	stopping atomic.Bool // Shutdown or Close has been called
 }
 
 // Listen opens the sockets. If one fails, it closes the others.
 func Listen(cfg Config) (*Server, error) {
 	s := &Server{
-		log: cfg.Logger, writeTimeout: cfg.WriteTimeout, own: listener.NewQueue(cfg.OwnConns), toNetHTTP: listener.NewQueue(make(chan net.Conn)), conns: map[*Conn]struct{}{},
-		clients: newClients(cfg.Logger, cfg.MaxConnsPerClient), clientErrors: cfg.ClientErrors,
+		own: listener.NewQueue(cfg.OwnConns), clients: newClients(cfg.Logger, cfg.MaxConnsPerClient), clientErrors: cfg.ClientErrors,
 		tlsConfig: cfg.TLS, handshakeTimeout: min(cmp.Or(cfg.HandshakeTimeout, cfg.ReadHeaderTimeout), cfg.ReadHeaderTimeout),
 	}
 	if err := s.bind(cfg); err != nil {
@@ -109,7 +85,7 @@ func Listen(cfg Config) (*Server, error) {
 		MaxHeaderBytes:    cfg.MaxHeaderBytes,
 		ReadHeaderTimeout: cfg.ReadHeaderTimeout,
 		IdleTimeout:       cfg.IdleTimeout,
-		ConnContext:       func(_ context.Context, conn net.Conn) context.Context { return connOf(conn).ctx },
+		ConnContext:       s.connOpened,
 		ConnState:         s.clients.connStateChanged,
 	}
 	return s, nil
@@ -131,20 +107,18 @@ func (s *Server) Addrs() []net.Addr {
 // requests end with ctx. If a socket fails, failed is called, on any goroutine. It is not
 // called for StopAccepting and Close.
 func (s *Server) Serve(ctx context.Context, h http.Handler, failed func(error)) {
-	h = counting(h)
-	s.handler, s.http.Handler = h, h
-	serve := func(l net.Listener, serve func() error) {
-		if err := serve(); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
+	s.http.Handler, s.http.BaseContext = counting(h), func(net.Listener) context.Context { return ctx }
+	serve := func(l net.Listener, secure bool) {
+		if err := s.http.Serve(acceptor{l, s, secure}); !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
 			failed(fmt.Errorf("%s stopped accepting connections: %w", l.Addr(), err))
 		}
 	}
 	for _, l := range append(slices.Clone(s.plain), s.own) {
-		go serve(l, func() error { return s.accept(ctx, l, false) })
+		go serve(l, false)
 	}
 	for _, l := range s.tls {
-		go serve(l, func() error { return s.accept(ctx, l, true) })
+		go serve(l, true)
 	}
-	go serve(s.toNetHTTP, func() error { return s.http.Serve(s.toNetHTTP) })
 }
 
 // StopAccepting closes the sockets. Open connections are still served.
@@ -155,17 +129,16 @@ func (s *Server) StopAccepting() {
 	}
 }
 
-// Shutdown closes each connection as soon as it is idle. It returns when net/http has closed all of its
-// connections, or when ctx ends.
+// Shutdown closes each connection as soon as it is idle. It returns when all are closed, or when ctx ends.
 func (s *Server) Shutdown(ctx context.Context) {
-	s.closeIdle()
+	s.stopping.Store(true)
+	s.clients.closeUnused()  // net/http would wait five seconds for their first request
 	_ = s.http.Shutdown(ctx) // the error is that of ctx
 }
 
-// Close closes the sockets and all connections, except those whose request waits, see Wait. They are closed
-// with the response.
+// Close closes the sockets and all connections.
 func (s *Server) Close() {
 	s.StopAccepting()
-	s.closeAll()
+	s.stopping.Store(true)
 	_ = s.http.Close() // an error means that a socket is closed already
 }

@@ -118,6 +118,7 @@ func TestErrorLog(t *testing.T) {
 		{"http: TLS handshake error from 10.0.0.1:5: remote error: tls: bad certificate", "warn rejected a connection to the HTTPS port"},
 		{"http: TLS handshake error from 10.0.0.1:6: remote error: tls: bad certificate", ""}, // the same client
 		{"http: TLS handshake error from 10.0.0.2:5: EOF", "debug http: TLS handshake error from 10.0.0.2:5: EOF"},
+		{"http: panic serving 10.0.0.3:5: boom\ngoroutine 1", "error panic while serving a connection: 10.0.0.3:5: boom"},
 		{"http: something else", "debug http: something else"},
 	} {
 		log.Println(tt.line)

@@ -267,13 +267,10 @@ func TestAppliedBeforeConfirmed(t *testing.T) {
 			}
 			return result
 		}
-		result := list()
-		if !result.Same(t.Context()) {
-			t.Error("the answer is another one without a write")
-		}
+		list()
 		g.beforeConfirm = func() { g.put("a/y") }
-		if result.Same(t.Context()) {
-			t.Error("the answer is the same after a write")
+		if n := len(list().Reply.Entries); n != 2 {
+			t.Errorf("%d keys after a write, want 2", n)
 		}
 		g.beforeConfirm = func() { g.policy("p", "b/") }
 		if n := len(list().Reply.Entries); n != 0 {

@@ -90,9 +90,6 @@ func (c *confirming) read(ctx context.Context, args wire.ServiceSpecificRequest)
 	if err != nil || len(result.Reply.Nodes) == 0 {
 		return 0, err
 	}
-	if result.Same(ctx) {
-		c.t.Error("the result may be repeated without a confirmation")
-	}
 	return result.Reply.Nodes[0].Service.Port, nil
 }
 

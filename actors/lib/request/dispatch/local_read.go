@@ -27,7 +27,6 @@ const jitterFraction = 16
 // The requesters differ in how they wait:
 //
 //	a goroutine           block, with an alarm or a watcher as its Sleeper
-//	a held HTTP request   ReadLater, then Wait with a Sleeper of its own
 //	another agent         Parked, which calls look on a new goroutine whenever it is woken
 //	a Subscription        does not sleep: it calls next whenever it is woken
 type LocalRead struct {
@@ -62,28 +61,6 @@ func (r *invocation) startRead(m endpoint.ReadMethod, opts *wire.QueryOptions) *
 		until: time.Now().Add(r.queryTime(opts.MaxQueryTime)),
 	}
 	l.findQuery(r.Rights())
-	return l
-}
-
-// ReadLater begins a blocking read for a requester that calls Wait with its own Sleeper. The HTTP listener has one, because it does
-// not keep a waiting goroutine for each client. ReadLater returns nil when there is an answer already, or when the read cannot
-// wait this way. The requester then calls ReadShared.
-func ReadLater[A, R any](ctx context.Context, a Access, ep endpoint.Read[A, R], args *A) *LocalRead {
-	r := &invocation{Access: a, method: &ep, args: any(args).(wire.Request)}
-	opts := optionsOf(r.args)
-	if opts.MinQueryIndex == 0 || r.cfg.Client || r.identify() != nil || r.redirectToPrimary() != nil ||
-		r.OtherDatacenter(r.args.RequestDatacenter()) != "" || r.otherLeader() != "" || r.needsRestore() {
-		return nil
-	}
-	l := r.startRead(&ep, opts)
-	if !l.shared {
-		return nil
-	}
-	if done, err := l.next(ctx); done || err != nil || !l.shared || r.limited(ctx) != nil { // other rights may have ended the sharing
-		return nil
-	}
-	countCached(&ep, r.args, l.last)
-	r.until = context.Background() // the read outlives its request, and must not keep it in memory
 	return l
 }
 
@@ -224,12 +201,9 @@ func (l *LocalRead) block(ctx context.Context) error {
 	return l.Wait(ctx, &watcher{ctx, l})
 }
 
-// Until returns when the time of the read is up.
-func (l *LocalRead) Until() time.Time { return l.until }
-
 // Latest returns the last answer. Other requesters share it.
 func Latest[R any](l *LocalRead) Result[R] {
-	result := Result[R]{Reply: l.last.Reply.(*R), Cached: l.last, read: l}
+	result := Result[R]{Reply: l.last.Reply.(*R), Cached: l.last}
 	if r, ok := l.last.Reply.(wire.Reply); ok {
 		result.Meta = *r.Meta()
 		l.fillIn(&result.Meta)

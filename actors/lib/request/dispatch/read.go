@@ -23,30 +23,6 @@ type Result[R any] struct {
 	// Cached has the cached encodings of the reply; nil when the reply was made for this
 	// requester alone.
 	Cached *querycache.Answer
-
-	read *LocalRead // nil if Cached is, or if the leader has confirmed it
-}
-
-// Same reports whether this server would give the same result now, if the client repeated the read. It evaluates nothing. If it
-// returns true, it has counted the repeated read in the metrics and for the limits. For a blocking query it returns false, because
-// that may have to wait again.
-func (s *Result[R]) Same(ctx context.Context) bool {
-	l := s.read
-	if l == nil || l.opts.MinQueryIndex > 0 {
-		return false
-	}
-	if l.request.otherLeader() != "" || !l.last.Current() || l.request.mayAnswer(ctx, &l.opts) != nil {
-		return false
-	}
-	if l.hasOtherRights() || !l.last.Current() { // a server that was just elected may have applied more meanwhile
-		return false
-	}
-	now := s.Meta
-	if l.fillIn(&now); now != s.Meta || l.request.limited(ctx) != nil {
-		return false
-	}
-	countCached(l.method, l.request.args, l.last)
-	return true
 }
 
 // Own returns a reply whose QueryMeta is the requester's. It shares all else.

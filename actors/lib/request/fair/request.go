@@ -51,7 +51,6 @@ type Request struct {
 	rejected  atomic.Bool
 	delayedBy atomic.Pointer[string] // see Waited
 	batched   int64                  // set by CountAs
-	lastBytes int64                  // set by End
 
 	running atomic.Bool // Run has been called and has not returned
 	mu      sync.Mutex  // protects turn
@@ -115,9 +114,6 @@ func (r *Request) DelayedBy() *string {
 	return r.delayedBy.Load()
 }
 
-// Contended reports whether another caller is active.
-func (r *Request) Contended() bool { return r.scheduler.contended(r.account, r.scheduler.now()) }
-
 // Flush records the work so far. A stream calls it after each batch.
 func (r *Request) Flush() {
 	if r != nil {
@@ -135,16 +131,7 @@ func (r *Request) End() {
 		u.Rejected = 1
 	}
 	r.record(now, &u)
-	r.lastBytes = u.Bytes
 	r.scheduler.end(r.account, now)
-}
-
-// Repeated records that the client has sent the same request n more times after End, and received a stored response.
-func (r *Request) Repeated(n int64) {
-	if r != nil {
-		cost := time.Duration(n) * (messageCost + time.Duration(r.lastBytes)*byteCost)
-		r.scheduler.meter.record(time.Now(), r, &Usage{Requests: n, Bytes: n * r.lastBytes, Cost: cost.Microseconds()})
-	}
 }
 
 func (r *Request) record(now time.Duration, u *Usage) {

@@ -132,7 +132,7 @@ func TestSlowWriteExtendsThrottling(t *testing.T) {
 		_ = s.Begin(team(1), host, "write").Write(t.Context(), func() error { time.Sleep(10 * activeFor); return nil })
 		for _, want := range []bool{true, false} {
 			time.Sleep(9 * activeFor)
-			if got := heavy.Contended(); got != want {
+			if got := s.contended(heavy.account, s.now()); got != want {
 				t.Errorf("contended: %t, want %t", got, want)
 			}
 		}
