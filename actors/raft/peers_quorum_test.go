@@ -17,6 +17,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
+// matchedBy090 is how a leaving server of 0.9.0 recognizes that the leader has rejected its removal.
+var matchedBy090 = wire.NewErrorAfter(`with(out)? server "" .* voters would be healthy, `, "too few to elect a leader")
+
 func (s *testServer) remove(other *testServer) error {
 	_, err := do(s, &messages.RemovePeer{ID: other.cfg.NodeID})
 	return err
@@ -65,7 +68,7 @@ func TestChangeBesideAFailingVoter(t *testing.T) {
 				peers := leader.leads().status.Load().Peers()
 				fail(m, failing)
 				for _, err := range []error{leader.remove(healthy), leader.remove(leader), leader.setVote(healthy, false)} {
-					if err == nil || !errors.Is(wire.RemoteError(err.Error()), peerset.ErrNoQuorum) ||
+					if !errors.Is(err, peerset.ErrNoQuorum) || !errors.Is(wire.RemoteError(err.Error()), matchedBy090) ||
 						!strings.HasSuffix(err.Error(), `failed ones: "node-`+failing.cfg.NodeID+`" (`+failing.cfg.Advertise+")") {
 						t.Errorf("a change that needs the failing voter: %v", err)
 					}

@@ -173,7 +173,7 @@ func (s *testServer) handleRaft(ctx actor.Context) bool {
 		if !isLeader {
 			msg.Refuse(messages.ErrNotLeader)
 		}
-		msg.Answer(messages.Unit{})
+		msg.Settle(messages.Unit{}, removalErrors[msg.ID])
 		return false
 	case *messages.TransferLeadership:
 		msg.Answer(messages.Unit{})

@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/fair"
 	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/peerset"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -228,11 +229,15 @@ func (l *localMethods) self(s *messages.RaftStatus) *wire.ServerSelf {
 }
 
 // removePeer removes a leaving server from the peer set. Only the leader can do that. The server has polled the voters, unless it was forced.
-func (l *localMethods) removePeer(ctx context.Context, args *wire.RemovePeerRequest, _ *struct{}) error {
+func (l *localMethods) removePeer(ctx context.Context, args *wire.RemovePeerRequest, reply *wire.RemovePeerReply) error {
 	if args.ID == "" {
 		return errors.New("Peer.Remove requires a server ID")
 	}
 	_, err := ask.Do(ctx, l.cfg.Raft, &messages.RemovePeer{ID: args.ID, Force: true})
+	if args.ReadsReply && errors.Is(err, peerset.ErrNoQuorum) {
+		reply.NoQuorum = true
+		return nil
+	}
 	return err
 }
 

@@ -118,6 +118,8 @@ type AutopilotServerHealth struct {
 	Healthy bool
 	// Reason is why the server is not healthy. Consul's servers do not know this field.
 	Reason string `codec:",omitempty"`
+	// Silent means that the server does not respond to the leader's Raft messages. Consul and 0.9.0 do not set it.
+	Silent bool `codec:",omitempty"`
 	// StableSince is the time at which this leader saw Healthy change to its current
 	// value.
 	StableSince time.Time

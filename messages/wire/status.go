@@ -102,7 +102,13 @@ type ServerSelf struct {
 type RemovePeerRequest struct {
 	Datacenter string
 	ID         string
+	ReadsReply bool `codec:",omitempty"` // 0.9.0 does not, so it must get every rejection as an error
 	WriteRequest
+}
+
+// RemovePeerReply is the reply of Peer.Remove.
+type RemovePeerReply struct {
+	NoQuorum bool `codec:",omitempty"` // the server was not removed, because too few other voters respond
 }
 
 // RequestDatacenter implements Request.

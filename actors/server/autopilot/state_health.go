@@ -37,6 +37,7 @@ type pollResult struct {
 type health struct {
 	stats
 	healthy bool
+	silent  bool      // it does not respond to Raft messages
 	since   time.Time // when healthy got its current value
 	why     string    // the reason if it is not healthy
 }
@@ -63,7 +64,7 @@ func assessHealth(before map[string]health, peers []messages.RaftServer, pool po
 		h := health{stats: report, since: now}
 		switch {
 		case !s.alive():
-			h.why = peerset.Silent
+			h.silent, h.why = true, peerset.Silent
 			h.stats = before[p.ID].stats
 		case !asked:
 			h.why = notAsked

@@ -39,7 +39,7 @@ func (s *situation) serverReport(p messages.RaftServer) *wire.AutopilotServerSta
 		},
 		State:  suffrage(p, s.self),
 		Stats:  wire.AutopilotServerStats{LastContact: h.contact, LastTerm: h.term, LastIndex: h.index},
-		Health: wire.AutopilotServerHealth{Healthy: h.healthy, Reason: h.why, StableSince: h.since},
+		Health: wire.AutopilotServerHealth{Healthy: h.healthy, Reason: h.why, Silent: h.silent, StableSince: h.since},
 	}
 	if m, ok := s.pool.byID[p.ID]; ok {
 		server.Server.Name, server.Server.Version = m.Name, m.Version

@@ -11,3 +11,12 @@ func TestReportShowsAnnouncedLeave(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestReportMarksOnlySilentServers(t *testing.T) {
+	s := setup{peers: "a b c", members: with("ab", server("c", failed))}.situation()
+	s.health = assessHealth(nil, s.peers, s.pool, pollResult{}, s.conf, begin)
+	servers := s.report().Servers
+	if notPolled, silent := servers["bb"].Health, servers["cc"].Health; notPolled.Silent || notPolled.Healthy || !silent.Silent {
+		t.Errorf("not polled: %+v; failed: %+v", notPolled, silent)
+	}
+}

@@ -74,7 +74,7 @@ func forgotten(peer *wire.AutopilotServerState) (bool, error) {
 	switch {
 	case peer == nil, peer.Server.NodeStatus != string(messages.MemberNone), peer.Health.Healthy:
 		return false, nil
-	case peer.Health.Reason == peerset.Silent:
+	case peer.Health.Silent, peer.Health.Reason == peerset.Silent: // a leader of 0.9.0 sends only the text
 		return true, nil
 	default:
 		return false, errUndecided

@@ -23,12 +23,15 @@ func TestForgotten(t *testing.T) {
 			Server: wire.AutopilotServer{NodeStatus: string(inGossip)}, Health: wire.AutopilotServerHealth{Healthy: reason == "", Reason: reason},
 		}
 	}
+	reworded := peer(messages.MemberNone, "another text")
+	reworded.Health.Silent = true
 	for name, tt := range map[string]struct {
 		peer *wire.AutopilotServerState
 		want bool
 		err  error
 	}{
-		"unknown and silent":       {peer(messages.MemberNone, peerset.Silent), true, nil},
+		"unknown and silent":       {reworded, true, nil},
+		"under a leader of 0.9.0":  {peer(messages.MemberNone, peerset.Silent), true, nil},
 		"not a peer":               {nil, false, nil},
 		"autopilot sees the leave": {peer(messages.MemberLeft, peerset.Silent), false, nil},
 		"alive in gossip":          {peer(messages.MemberAlive, peerset.Silent), false, nil},

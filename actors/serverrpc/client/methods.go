@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"errors"
 
+	"github.com/actor-consul/consul/actors/lib/rules/peerset"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -42,10 +44,18 @@ func (p *Pool) RaftConfiguration(ctx context.Context, address, datacenter string
 // RemovePeer asks the leader, which is at address, to remove the server with an ID from the peer
 // set.
 func (p *Pool) RemovePeer(ctx context.Context, address, id string) error {
-	args := &wire.RemovePeerRequest{ID: id}
+	args := &wire.RemovePeerRequest{ID: id, ReadsReply: true}
 	args.SetTokenSecret(p.token())
-	return p.Call(ctx, address, "Peer.Remove", args, &struct{}{})
+	var reply wire.RemovePeerReply
+	err := p.Call(ctx, address, "Peer.Remove", args, &reply)
+	if err == nil && reply.NoQuorum || errors.Is(err, errNoQuorumText) {
+		return peerset.ErrNoQuorum
+	}
+	return err
 }
+
+// errNoQuorumText is what a leader of 0.9.0 sends instead of RemovePeerReply.NoQuorum.
+var errNoQuorumText = wire.NewErrorAfter(`with(out)? server "" .* voters would be healthy, `, "too few to elect a leader")
 
 // AliveMembers asks the server at address which of the named members are alive in its LAN pool.
 func (p *Pool) AliveMembers(ctx context.Context, address string, names []string) (*wire.AliveMembers, error) {

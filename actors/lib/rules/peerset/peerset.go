@@ -2,17 +2,17 @@
 package peerset
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/wire"
 )
 
 // MinVoters is the smallest number of voters that tolerates a failure.
 const MinVoters = 3
 
-// ErrNoQuorum is part of a leader's error for a change that Allows rejects.
-var ErrNoQuorum = wire.NewErrorAfter(`with(out)? server "" .* voters would be healthy, `, "too few to elect a leader")
+// ErrNoQuorum is part of a leader's error for a change that Allows rejects. Servers of 0.9.0 match the whole error's text.
+var ErrNoQuorum = errors.New("too few to elect a leader")
 
 // Voters returns the number of voters among peers.
 func Voters(peers []messages.RaftServer) int {
@@ -51,5 +51,5 @@ func Allows(peers []messages.RaftServer, changed messages.RaftServer, force bool
 	return next, voted == changed.Voter || next.Holds() || force && next.Size() <= Voters(peers)/2
 }
 
-// Silent is the reason that autopilot's state gives for a peer that the leader does not reach.
+// Silent is the reason that autopilot's state gives for a peer that the leader does not reach. Agents of 0.9.0 match this text.
 const Silent = "it does not respond to the leader's Raft messages"
