@@ -39,6 +39,9 @@ func (e *electorate) AppendEntries(id raft.ServerID, target raft.ServerAddress, 
 		}
 	}
 	e.contacts.setStored(string(id), stored, committed)
+	if stored > 0 && e.node.awaitsVoters.CompareAndSwap(true, false) {
+		e.node.notify(&changesDue{})
+	}
 	switch {
 	case err != nil:
 		e.awaitReturn(id, target, args.Term)

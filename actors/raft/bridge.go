@@ -70,7 +70,8 @@ type node struct {
 	inFlight atomic.Int64
 	bytes    atomic.Int64
 
-	changing    sync.Mutex    // held from the check of a peer change until it is committed, so that each check sees the earlier changes
+	awaitsVoters atomic.Bool // the actor wants a changesDue when a follower has stored entries
+
 	configuring sync.Mutex    // the library can only replace all its settings at once
 	trailing    atomic.Uint64 // raft_trailing_logs, as last reloaded
 

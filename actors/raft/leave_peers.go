@@ -118,7 +118,15 @@ func (n *node) removeSelf(ctx context.Context, force bool) error {
 	if n.raft.State() == raft.Leader {
 		to, fit := n.successor(ctx)
 		if !fit || n.transferTo(to) != nil {
-			return n.remove(n.cfg.NodeID, force)
+			removal := &messages.RemovePeer{ID: n.cfg.NodeID, Force: force}
+			removed := removal.Expect()
+			n.notify(removal)
+			select {
+			case result := <-removed:
+				return result.Err
+			case <-n.stream.ctx.Done(): // a stopping actor waits for this goroutine
+				return messages.ErrNotLeader
+			}
 		}
 	}
 	if n.cfg.RemoveSelf == nil {

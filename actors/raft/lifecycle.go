@@ -131,6 +131,7 @@ func (a *raftActor) suspend() {
 		a.endHandover(h, "", messages.ErrLeaving)
 	}
 	a.refuseArchives()
+	a.refuseChanges()
 	a.confirms.refuse(messages.ErrLeaving)
 	a.resetLeadership()
 }

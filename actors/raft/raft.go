@@ -53,6 +53,9 @@ type raftActor struct {
 	askingPeers      bool
 	bootstrapProblem string // the last problem that was logged
 
+	changes  []*peerChange // not appended yet, oldest first
+	changing *peerChange   // passed to the library, and not committed yet
+
 	handovers []*handover
 	archives  archives
 	monitor   *monitoring
@@ -123,9 +126,9 @@ func (a *raftActor) handle(ctx actor.Context, msg any) {
 	case *messages.GetRaftConfiguration:
 		msg.Answer(messages.RaftConfiguration{Index: a.node.journal.config.Load(), Servers: a.node.peers()})
 	case *messages.PutPeer:
-		a.node.putPeer(msg)
+		a.putPeer(msg)
 	case *messages.RemovePeer:
-		a.node.removePeer(msg)
+		a.removePeer(msg)
 	case *messages.TransferLeadership:
 		a.transfer(msg)
 	case *messages.TakeSnapshot:
@@ -156,6 +159,10 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 		a.roleChanged(msg.now)
 	case *voterAnswered:
 		a.voterAnswered(msg)
+	case *changesDue:
+		a.advanceChanges()
+	case *changeDone:
+		a.changeDone(msg.change)
 	case *transferDone:
 		a.transferDone(msg)
 	case *retryHandover:
@@ -241,6 +248,7 @@ func (a *raftActor) roleChanged(now role) {
 	for _, event := range before.events(now) {
 		a.cfg.Subscribers.Tell(event)
 	}
+	a.advanceChanges()
 	a.completeHandovers()
 	a.chooseCluster()
 	a.scheduleNoLeaderCheck()

@@ -102,12 +102,12 @@ func TestLeaveWaitsForTransfer(t *testing.T) {
 	}
 }
 
-// TestStopWaitsForPeerChange stops a leader immediately after it has received a change. A library that stops between the commit and
+// TestStopWaitsForPeerChange stops a leader immediately after it has appended a change. A library that stops between the commit and
 // the state machine never reports the result, and the log would stay open.
 func TestStopWaitsForPeerChange(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		var slow atomic.Bool
-		leader, followers := leaderOf(t, newCluster(t, func(c *Config) {
+		leader, _ := leaderOf(t, newCluster(t, func(c *Config) {
 			overPipes(c)
 			dial := c.Dial
 			c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
@@ -117,7 +117,7 @@ func TestStopWaitsForPeerChange(t *testing.T) {
 		})...)
 		leader.leads()
 		slow.Store(true)
-		change := &messages.RemovePeer{ID: followers[0].cfg.NodeID}
+		change := &messages.PutPeer{Server: messages.RaftServer{ID: "new", Address: "new:1"}}
 		result := change.Expect()
 		leader.addr.Tell(change)
 		synctest.Wait()

@@ -12,6 +12,7 @@ const (
 	seenTimer
 	checkpointTimer
 	monitorTimer
+	changeTimer
 	timerKinds
 )
 
