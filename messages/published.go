@@ -13,5 +13,10 @@ type Published[T any] struct {
 // afterwards.
 func (c *Published[T]) Publish(v *T) { c.p.Store(v) }
 
-// Load returns the newest value, or nil if none has been published yet.
-func (c *Published[T]) Load() *T { return c.p.Load() }
+// Load returns the newest value, or nil if none has been published yet. c is nil if the agent lacks the owner.
+func (c *Published[T]) Load() *T {
+	if c == nil {
+		return nil
+	}
+	return c.p.Load()
+}

@@ -114,7 +114,7 @@ func (a *raftActor) clusterLearned() {
 // forgetUnsharedCluster deletes the stored ID of a server that leaves, unless another server has it. Consul and earlier releases do not
 // learn an ID. After their upgrade they would create a different one, and reject this server.
 func (n *node) forgetUnsharedCluster() {
-	id, pool := n.clusterID(), n.cfg.poolView()
+	id, pool := n.clusterID(), n.cfg.Pool.Load()
 	if id == "" || n.dir == "" || pool == nil {
 		return
 	}

@@ -151,11 +151,3 @@ func (c Config) raftConfig() *raft.Config {
 	lib.NoLegacyTelemetry = true
 	return lib
 }
-
-// poolView returns the newest view of the LAN pool, or nil if there is none.
-func (c Config) poolView() *messages.PoolView {
-	if c.Pool == nil {
-		return nil
-	}
-	return c.Pool.Load()
-}

@@ -25,7 +25,7 @@ type superseded struct{ err error }
 
 // findsCluster reports whether another server in the LAN pool has a log. Gossip may still list a dead one, so it must respond. It blocks.
 func (n *node) findsCluster() bool {
-	pool := n.cfg.poolView()
+	pool := n.cfg.Pool.Load()
 	if pool == nil {
 		return false
 	}

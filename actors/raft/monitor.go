@@ -233,7 +233,7 @@ const reachSample = 32
 // compareReach finds out which side is cut off when the leader has failed in this server's LAN pool. Both ping the same members. The
 // margin of two keeps leadership from moving between similar sides.
 func (a *raftActor) compareReach() {
-	m, n, leader, pool := a.monitor, a.node, a.role, a.cfg.poolView()
+	m, n, leader, pool := a.monitor, a.node, a.role, a.cfg.Pool.Load()
 	if m.comparing || n.cfg.AliveMembers == nil {
 		return
 	}

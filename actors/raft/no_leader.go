@@ -60,7 +60,7 @@ func (a *raftActor) electionObstacle() string {
 	if a.role.leaderID != "" {
 		return ""
 	}
-	return laterPeerSet(a.node.ownLogEnd(), a.monitor.voters, a.cfg.poolView())
+	return laterPeerSet(a.node.ownLogEnd(), a.monitor.voters, a.cfg.Pool.Load())
 }
 
 // noLeaderReason returns why the servers have no leader. Any goroutine may call it.
@@ -69,7 +69,7 @@ func (n *node) noLeaderReason(expect int) string {
 		return obstacle
 	}
 	c := n.cfg.expecting(expect)
-	return c.noLeaderReason(n.peers(), n.cfg.poolView(), n.assessment.Load().responding, n.whyNoVote)
+	return c.noLeaderReason(n.peers(), n.cfg.Pool.Load(), n.assessment.Load().responding, n.whyNoVote)
 }
 
 // whyNoVote returns why this candidate's requests to a voter fail, or nil. It replaces network errors, whose text changes each time.

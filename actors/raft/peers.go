@@ -153,7 +153,7 @@ func (n *node) noQuorumError(changed messages.RaftServer, next messages.Quorum) 
 func (n *node) describePeers(peers ...messages.RaftServer) string {
 	var all []string
 	for _, p := range peers {
-		name, _ := voterStatus(p, cmp.Or(n.cfg.poolView(), new(messages.PoolView)))
+		name, _ := voterStatus(p, cmp.Or(n.cfg.Pool.Load(), new(messages.PoolView)))
 		all = append(all, fmt.Sprintf("%q (%s)", name, p.Address))
 	}
 	return strings.Join(all, ", ")

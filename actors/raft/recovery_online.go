@@ -86,7 +86,7 @@ func (a *raftActor) recoverPeers(msg *messages.RecoverPeers) {
 
 // survey combines the servers' responses with this server's current view.
 func (a *raftActor) survey(listed peerList, logEnds map[string]logEnd) survey {
-	return survey{self: a.cfg.NodeID, leader: a.role.leaderID, peers: a.node.peers(), listed: listed, pool: a.cfg.poolView(), logEnds: logEnds}
+	return survey{self: a.cfg.NodeID, leader: a.role.leaderID, peers: a.node.peers(), listed: listed, pool: a.cfg.Pool.Load(), logEnds: logEnds}
 }
 
 // collectLogEnds blocks.

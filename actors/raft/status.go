@@ -78,7 +78,7 @@ type serversOfPool struct{ all, servers *messages.PoolView }
 
 // servers returns the servers of the pool. Raft asks for an address with each message, and the pool may have thousands of members.
 func (p *poolAddresses) servers() *messages.PoolView {
-	view := p.n.cfg.poolView()
+	view := p.n.cfg.Pool.Load()
 	if view == nil {
 		return nil
 	}

@@ -31,7 +31,7 @@ type StatsConfig struct {
 // changed.
 func NewStats(cfg StatsConfig) func(context.Context) map[string]map[string]string {
 	return func(context.Context) map[string]map[string]string {
-		lan, wan, raft := load(cfg.LAN), load(cfg.WAN), load(cfg.Raft)
+		lan, wan, raft := cfg.LAN.Load(), cfg.WAN.Load(), cfg.Raft.Load()
 		stats := map[string]map[string]string{
 			"agent": {},
 			"build": {
@@ -57,13 +57,6 @@ func NewStats(cfg StatsConfig) func(context.Context) map[string]map[string]strin
 		}
 		return stats
 	}
-}
-
-func load[T any](c *messages.Published[T]) *T {
-	if c == nil {
-		return nil
-	}
-	return c.Load()
 }
 
 // consulStats returns the group about the role of this agent in its cluster.
