@@ -1,9 +1,7 @@
 package supervisor
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -557,19 +555,5 @@ func (b *builder) datacenterDefaults(term *leading.Term) leader.Defaults {
 
 func (b *builder) leave() actor.Producer {
 	log := b.logger(leave.Name).With(logfield.Node(b.cfg.Node.Name))
-	return leave.New(leave.Config{Logger: log, Plan: b.leaveSteps(), DiskLatency: b.diskLatency, Objection: b.objection, Started: &b.stopping})
-}
-
-// objectionTimeout leaves time for a poll of the voters.
-const objectionTimeout = 5 * time.Second
-
-// objection returns the reason why this server should not leave, or nil. It may block.
-func (b *builder) objection(ctx context.Context) error {
-	if b.raft.Load() == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeoutCause(ctx, objectionTimeout, errors.New("the raft actor does not respond; see `consul actors`, or leave with -force"))
-	defer cancel()
-	_, err := ask.Do(ctx, b.address(toRaft, leave.Name), &messages.PrepareLeave{})
-	return cmp.Or(context.Cause(ctx), err)
+	return leave.New(leave.Config{Logger: log, Plan: b.leaveSteps(), DiskLatency: b.diskLatency, Raft: b.address(toRaft, leave.Name), Started: &b.stopping})
 }

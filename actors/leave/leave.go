@@ -16,7 +16,9 @@
 package leave
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -39,6 +41,11 @@ const Purpose = "the ordered steps of a graceful leave"
 // confirm that they have delivered all progress.
 const deliveryTimeout = 500 * time.Millisecond
 
+// objectionTimeout leaves time for a poll of the voters.
+const objectionTimeout = 5 * time.Second
+
+var errNoResponse = errors.New("the raft actor does not respond; see `consul actors`, or leave with -force")
+
 // Config is what the actor needs from the rest of the agent.
 type Config struct {
 	Logger *zap.Logger // required
@@ -48,10 +55,8 @@ type Config struct {
 
 	Started *messages.Published[messages.LeaveStarted] // published before the first step of a leave or a stop; optional
 
-	// Objection returns the reason why this agent should not leave, or nil. A leave that
-	// is neither forced nor caused by a signal is refused with that error. Objection may
-	// block; its context ends with the actor. Optional.
-	Objection func(context.Context) error
+	// Raft may object to a leave that is neither forced nor caused by a signal. It is empty on a client agent.
+	Raft ask.Address[messages.Raft]
 }
 
 // A Turn holds the arguments of a step's request.
@@ -84,7 +89,7 @@ type leaveActor struct {
 	ctx    context.Context // cancelled when the actor stops
 	cancel context.CancelFunc
 
-	waiting     []*messages.BeginLeave // requests that wait for the result of Objection
+	waiting     []*messages.BeginLeave // requests that wait for the result of PrepareLeave
 	progress    *progress              // nil while no leave is in progress
 	plan        []Step                 // the steps of the leave in progress
 	verb, done  string                 // what the agent does, and has done after the last step, for the log
@@ -137,7 +142,7 @@ func (a *leaveActor) Receive(ctx actor.Context) {
 // begin starts a leave. It checks for an objection first, unless the leave is already in
 // progress, is forced, or was caused by a signal.
 func (a *leaveActor) begin(ctx actor.Context, msg *messages.BeginLeave) {
-	if a.progress != nil || msg.Force || msg.Signal || a.cfg.Objection == nil {
+	if a.progress != nil || msg.Force || msg.Signal || !a.cfg.Raft.Exists() {
 		a.leave(ctx, msg)
 		return
 	}
@@ -145,7 +150,12 @@ func (a *leaveActor) begin(ctx actor.Context, msg *messages.BeginLeave) {
 		return
 	}
 	self := mailbox.Self(ctx)
-	go func() { self.Tell(&objectionChecked{a.cfg.Objection(a.ctx)}) }()
+	go func() {
+		asking, cancel := context.WithTimeoutCause(a.ctx, objectionTimeout, errNoResponse)
+		defer cancel()
+		_, err := ask.Do(asking, a.cfg.Raft, &messages.PrepareLeave{})
+		self.Tell(&objectionChecked{cmp.Or(context.Cause(asking), err)})
+	}()
 }
 
 // objectionChecked answers the requests that waited for the check. If a forced leave has

@@ -1,7 +1,6 @@
 package leave
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -241,30 +240,38 @@ func TestSecondRequestWatchesTheSameLeave(t *testing.T) {
 	})
 }
 
+var errQuorum = errors.New("the quorum")
+
 func TestObjection(t *testing.T) {
 	tests := []struct {
 		name  string
 		begin messages.BeginLeave
-		err   bool
+		hung  bool
+		err   error
 	}{
-		{name: "refused", err: true},
+		{name: "refused", err: errQuorum},
+		{name: "raft_does_not_respond", hung: true, err: errNoResponse},
 		{name: "forced", begin: messages.BeginLeave{Force: true}},
 		{name: "a_signal_cannot_be_refused", begin: messages.BeginLeave{Signal: true}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				objection := errors.New("the quorum")
-				leave, parent := actortest.Parent[messages.Leave](t, actortest.System(t), New(Config{
-					Logger: zap.NewNop(), Objection: func(context.Context) error { return objection },
-				}), Name)
+				sys := actortest.System(t)
+				raft := actortest.NewProbeFunc(t, sys, "raft", func(ctx actor.Context) bool {
+					if msg, ok := ctx.Message().(*messages.PrepareLeave); ok && !tt.hung {
+						msg.Refuse(errQuorum)
+					}
+					return true
+				})
+				leave, parent := actortest.Parent[messages.Leave](t, sys, New(Config{Logger: zap.NewNop(), Raft: raft.Address[messages.Raft](sys)}), Name)
 				_, err := ask.Do(t.Context(), leave, &tt.begin)
-				if errors.Is(err, objection) != tt.err {
-					t.Errorf("err = %v, want the objection: %v", err, tt.err)
+				if !errors.Is(err, tt.err) {
+					t.Errorf("err = %v, want %v", err, tt.err)
 				}
 				time.Sleep(deliveryTimeout)
 				synctest.Wait()
-				if left := slices.ContainsFunc(parent.Got(), ended); left == tt.err {
+				if left := slices.ContainsFunc(parent.Got(), ended); left != (tt.err == nil) {
 					t.Errorf("left: %v", left)
 				}
 			})
@@ -276,14 +283,9 @@ func TestObjection(t *testing.T) {
 // the objection. Both are then accepted.
 func TestLeaveDuringObjectionCheck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		objection, release := errors.New("the quorum"), make(chan struct{})
-		leave, parent := actortest.Parent[messages.Leave](t, actortest.System(t), New(Config{
-			Logger: zap.NewNop(),
-			Objection: func(context.Context) error {
-				<-release
-				return objection
-			},
-		}), Name)
+		sys := actortest.System(t)
+		raft := actortest.NewProbe(t, sys, "raft")
+		leave, parent := actortest.Parent[messages.Leave](t, sys, New(Config{Logger: zap.NewNop(), Raft: raft.Address[messages.Raft](sys)}), Name)
 		answers := make(chan error, 2)
 		for range cap(answers) {
 			go func() {
@@ -295,7 +297,7 @@ func TestLeaveDuringObjectionCheck(t *testing.T) {
 		if _, err := ask.Do(t.Context(), leave, &messages.BeginLeave{Signal: true}); err != nil {
 			t.Fatal(err)
 		}
-		close(release)
+		actortest.Next[*messages.PrepareLeave](t, raft).Refuse(errQuorum)
 		for range cap(answers) {
 			if err := <-answers; err != nil {
 				t.Errorf("refused with %v, although the agent leaves", err)
@@ -316,10 +318,7 @@ func TestStopWhileWaiting(t *testing.T) {
 		sys := actortest.System(t)
 		leave, _ := actortest.Parent[messages.Leave](t, sys, New(Config{
 			Logger: zap.NewNop(),
-			Objection: func(ctx context.Context) error {
-				<-ctx.Done()
-				return ctx.Err()
-			},
+			Raft:   actortest.NewProbe(t, sys, "raft").Address[messages.Raft](sys),
 		}), Name)
 		answer := make(chan error, 1)
 		go func() {
