@@ -179,15 +179,14 @@ func newBuilder(cfg Config, sys *actor.ActorSystem) *builder {
 	b.dialer = &client.Dialer{TLS: b.outgoingTLS, Unverified: b.unverifiedTLS, Source: cfg.ServerRPC.source(), Revoked: b.revoked()}
 	b.defaults = defaults.New(b.configuredDefaults().Inherit(cfg.Inherited, defaults.Servers{}))
 	b.resolver = b.newResolver()
-	pool := client.Config{Logger: cfg.Logger, Memory: b.memory, Dir: cfg.DataDir, Dial: b.dialer.Dial, Lost: b.connectionLost, Token: b.resolver.AgentSecret}
+	pool := client.Config{
+		Logger: cfg.Logger, Memory: b.memory, Dir: cfg.DataDir, Dial: b.dialer.Dial, Gateways: b.gatewayDial(), Token: b.resolver.AgentSecret,
+		Datacenter: cfg.Node.Datacenter, LAN: &b.lan, Routes: &b.routes,
+		GossipLAN: b.address(toLAN, shared), GossipWAN: b.address(toWAN, shared), Router: b.address(toRouter, shared),
+	}
 	if a := cfg.Settings.TLS.AutoEncrypt; a.Request || a.Introduce {
 		pool.DialUnverified = b.dialer.DialUnverified
 	}
-	pool.Gateways, pool.Cluster, pool.Datacenter = b.gatewayDial(), b.clusterID, cfg.Node.Datacenter
-	pool.Foreign = func(address, cluster string) {
-		b.address(toLAN, shared).Tell(&messages.ForeignServerFound{Address: address, Cluster: cluster})
-	}
-	pool.Retired = b.serverStopping
 	b.pool = client.NewPool(pool)
 	b.invoker = b.newInvoker()
 	b.follower = watch.New(b.invoker)
@@ -224,7 +223,7 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		LAN:            &b.lan,
 		Call:           b.pool.Call,
 		Snapshot:       b.pool.Snapshot,
-		Locate:         b.locate,
+		Locate:         b.pool.Locate,
 		Failed:         b.address(toRouter, shared),
 		Conditions:     &b.conditions,
 		ExpectsRestore: b.expectsRestore,
@@ -252,29 +251,6 @@ func (b *builder) features() []any {
 		&operations.Orders{Events: b.address(toEvent, shared)},
 		&operations.Peering{Actor: b.address(toPeering, shared), Streams: &b.peerStreams},
 		&operations.Telemetry{Actor: b.address(toTelemetry, shared)},
-	}
-}
-
-// connectionLost tells the gossip pools that a connection to a server has ended.
-func (b *builder) connectionLost(address string) {
-	for _, pool := range []actorName[messages.Gossip]{toLAN, toWAN} {
-		b.address(pool, shared).Tell(&messages.ConnectionLost{Address: address})
-	}
-}
-
-// serverStopping tells the router to prefer other servers. Otherwise the next request would dial this one, and wait for the dial
-// timeout if its address has gone silent, as a deleted container's does.
-func (b *builder) serverStopping(address string) {
-	routes := b.routes.Load()
-	if routes == nil {
-		return
-	}
-	for dc, servers := range routes.Servers {
-		for _, s := range servers {
-			if b.locate(dc, s.Addr.String()) == address {
-				b.address(toRouter, shared).Tell(&messages.ServerFailed{Datacenter: dc, Address: s.Addr.String()})
-			}
-		}
 	}
 }
 
@@ -441,7 +417,7 @@ func (b *builder) router() actor.Producer {
 		Diagnose:     b.pool.Diagnose,
 		Certificates: b.keychain.Checks,
 		Conditions:   b.reporter(router.Name),
-		InUse:        func(s messages.Server) bool { return b.pool.InUse(b.locate(s.Datacenter, s.Addr.String())) },
+		InUse:        func(s messages.Server) bool { return b.pool.InUse(b.pool.Locate(s.Datacenter, s.Addr.String())) },
 		WANPool:      b.address(toWAN, router.Name),
 		LANPool:      b.address(toLAN, router.Name),
 		Omitted:      &b.omitted,

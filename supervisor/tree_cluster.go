@@ -69,7 +69,7 @@ func (b *builder) checkServer(ctx context.Context, s messages.Server, padded boo
 	if s.Datacenter != b.cfg.Node.Datacenter {
 		silence = client.WANSilence
 	}
-	err := b.pool.Check(ctx, b.locate(s.Datacenter, s.Addr.String()), silence, padded)
+	err := b.pool.Check(ctx, b.pool.Locate(s.Datacenter, s.Addr.String()), silence, padded)
 	if errors.As(err, new(client.RemoteError)) { // the connection works
 		return fmt.Errorf("%w: %w", messages.ErrImpaired, err)
 	}
@@ -77,15 +77,7 @@ func (b *builder) checkServer(ctx context.Context, s messages.Server, padded boo
 }
 
 func (b *builder) knowsLeader(ctx context.Context, s messages.Server) bool {
-	return b.pool.KnowsLeader(ctx, s.Datacenter, b.locate(s.Datacenter, s.Addr.String()))
-}
-
-// clusterID returns the ID of this agent's cluster, or "".
-func (b *builder) clusterID() string {
-	if pool := b.lan.Load(); pool != nil {
-		return pool.Cluster
-	}
-	return ""
+	return b.pool.KnowsLeader(ctx, s.Datacenter, b.pool.Locate(s.Datacenter, s.Addr.String()))
 }
 
 // removeSelf asks the leader to remove this server from the peer set.

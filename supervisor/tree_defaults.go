@@ -18,7 +18,7 @@ func (b *builder) inherit() actor.Producer {
 		Configured: b.configuredDefaults(), Inherited: b.cfg.Inherited, Current: b.defaults, LAN: &b.lan, Advertised: gossip.Advertised,
 		Interval: b.tokenInterval, AgentToken: b.resolver.AgentSecret, Tokens: &b.tokens, Local: &b.local,
 		Call: func(ctx context.Context, s messages.Server, method string, args wire.Request, reply any) error {
-			return b.pool.Call(ctx, b.locate(s.Datacenter, s.Addr.String()), method, args, reply)
+			return b.pool.Call(ctx, b.pool.Locate(s.Datacenter, s.Addr.String()), method, args, reply)
 		},
 	})
 }

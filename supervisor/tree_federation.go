@@ -8,7 +8,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/connect/federation"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
-	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -40,18 +39,4 @@ func (b *builder) gatewayDial() messages.GatewayDial {
 		Source: b.cfg.ServerRPC.source(),
 	}
 	return d.Dial
-}
-
-// locate returns a server's key in the connection pool. Behind gateways, servers in different datacenters may have the same IP address.
-func (b *builder) locate(datacenter, address string) string {
-	if !b.cfg.Federation.ThroughGateways || datacenter == b.cfg.Node.Datacenter {
-		return address
-	}
-	name := messages.AnyServer // it has just failed or left
-	for _, s := range b.routes.Load().Servers[datacenter] {
-		if s.Addr.String() == address {
-			name = s.Name
-		}
-	}
-	return client.BehindGateways(name, datacenter)
 }

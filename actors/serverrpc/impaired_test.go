@@ -6,12 +6,12 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
@@ -77,9 +77,11 @@ func TestRequestsStayInTheirCluster(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := startServer(t, nil)
-			var reported atomic.Bool
-			s.pool = client.NewPool(client.Config{Logger: zap.NewNop(), Datacenter: tt.datacenter, Cluster: func() string { return tt.own },
-				Foreign: func(address, cluster string) { reported.Store(address == s.addr() && cluster == tt.theirs) }})
+			var lan messages.Published[messages.PoolView]
+			lan.Publish(&messages.PoolView{Cluster: tt.own})
+			probe := actortest.NewProbe(t, s.sys, "gossip-lan")
+			gossip := probe.Address[messages.Gossip](s.sys)
+			s.pool = client.NewPool(client.Config{Logger: zap.NewNop(), Datacenter: tt.datacenter, LAN: &lan, GossipLAN: gossip})
 			defer s.pool.Close()
 			status := *s.status.Load()
 			s.status.Publish(nil)
@@ -95,8 +97,9 @@ func TestRequestsStayInTheirCluster(t *testing.T) {
 			if c := s.pool.Diagnose(t.Context(), s.addr(), checked, false); (c.Cause == condition.ForeignCluster) != tt.rejected {
 				t.Errorf("the diagnosis: %+v", c)
 			}
-			if reported.Load() != tt.rejected {
-				t.Errorf("reported as foreign: %v", reported.Load())
+			gossip.Tell(&messages.ForeignServerFound{}) // the first message, unless the pool has sent one
+			if got := actortest.Next[*messages.ForeignServerFound](t, probe); (got.Address == s.addr() && got.Cluster == tt.theirs) != tt.rejected {
+				t.Errorf("reported as foreign: %+v", got)
 			}
 		})
 	}

@@ -15,8 +15,10 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -321,16 +323,17 @@ func TestReconnect(t *testing.T) {
 	}
 }
 
-// TestLost checks that Config.Lost is called for a connection that the server has closed, and not
+// TestLost checks that gossip is told about a connection that the server has closed, and not
 // for those that the pool has closed.
 func TestLost(t *testing.T) {
-	lost := make(chan string, 10)
+	sys := actortest.System(t)
+	lost := actortest.NewProbe(t, sys, "gossip")
 	t.Cleanup(func() { // runs after all connections have ended
 		if err := goleak.Find(); err != nil {
 			t.Error(err)
 		}
-		if len(lost) > 0 {
-			t.Errorf("lost %s, which the pool has closed", <-lost)
+		if got := lost.Got(); len(got) > 0 {
+			t.Errorf("got %s for a connection that the pool has closed", got)
 		}
 	})
 	ended := make(chan bool, 10)
@@ -340,9 +343,9 @@ func TestLost(t *testing.T) {
 	})
 	closingServer := newFakeServer(t, echo)
 	idle := newPool(t, func(cfg *Config) {
-		cfg.Lost, cfg.IdleTimeout = func(addr string) { lost <- addr }, time.Millisecond
+		cfg.GossipLAN, cfg.IdleTimeout = lost.Address[messages.Gossip](sys), time.Millisecond
 	})
-	p := newPool(t, func(cfg *Config) { cfg.Lost = func(addr string) { lost <- addr } })
+	p := newPool(t, func(cfg *Config) { cfg.GossipLAN = lost.Address[messages.Gossip](sys) })
 	for _, tt := range []struct {
 		pool   *Pool
 		server *fakeServer
@@ -353,7 +356,7 @@ func TestLost(t *testing.T) {
 	}
 	within(t, ended) // the idle connection was closed
 	closingServer.closeConns()
-	if addr := within(t, lost); addr != closingServer.addr() {
+	if addr := actortest.Next[*messages.ConnectionLost](t, lost).Address; addr != closingServer.addr() {
 		t.Errorf("lost %s, want %s", addr, closingServer.addr())
 	}
 }

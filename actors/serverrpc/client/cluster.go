@@ -54,10 +54,10 @@ func (c *serverConn) checkServer(ctx context.Context) error {
 }
 
 func (p *Pool) ownCluster() string {
-	if p.cfg.Cluster == nil {
-		return ""
+	if pool := p.cfg.LAN.Load(); pool != nil {
+		return pool.Cluster
 	}
-	return p.cfg.Cluster()
+	return ""
 }
 
 // checkCluster returns an error if a response is from a different cluster with this datacenter's name.
@@ -66,9 +66,7 @@ func (p *Pool) checkCluster(address string, pong *wire.PingResponse) error {
 	if own == "" || pong.Cluster == "" || own == pong.Cluster || pong.Datacenter != p.cfg.Datacenter {
 		return nil
 	}
-	if p.cfg.Foreign != nil {
-		p.cfg.Foreign(address, pong.Cluster)
-	}
+	p.cfg.GossipLAN.Tell(&messages.ForeignServerFound{Address: address, Cluster: pong.Cluster})
 	return fmt.Errorf("%w: its cluster ID is %q, and this agent's is %q", errForeign, pong.Cluster, own)
 }
 

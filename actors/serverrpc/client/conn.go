@@ -14,6 +14,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -62,13 +63,11 @@ func (c *serverConn) dial() {
 // exitDelay is how long a server usually takes to exit after it has retired its connections.
 const exitDelay = 500 * time.Millisecond
 
-// reportLoss waits until the server closes or retires the connection, or it breaks, and then calls Config.Lost.
+// reportLoss waits until the server closes or retires the connection, or it breaks, and then tells the gossip pools.
 func (c *serverConn) reportLoss() {
 	select {
 	case <-c.mux.Retired():
-		if retired := c.pool.cfg.Retired; retired != nil {
-			retired(c.address)
-		}
+		c.pool.reportStopping(c.address)
 		c.pool.remove(c)
 		if !wallclock.Pause(c.pool.ctx, exitDelay) {
 			return
@@ -81,8 +80,19 @@ func (c *serverConn) reportLoss() {
 			c.pool.refused(c.address, cmp.Or(c.mux.Cause(), net.ErrClosed))
 		}
 	}
-	if lost := c.pool.cfg.Lost; lost != nil {
-		lost(c.address)
+	c.pool.cfg.GossipLAN.Tell(&messages.ConnectionLost{Address: c.address})
+	c.pool.cfg.GossipWAN.Tell(&messages.ConnectionLost{Address: c.address})
+}
+
+// reportStopping tells the router to prefer other servers. Otherwise the next request would dial this one, and wait for the dial
+// timeout if its address has gone silent, as a deleted container's does.
+func (p *Pool) reportStopping(address string) {
+	for dc, servers := range cmp.Or(p.cfg.Routes.Load(), new(messages.Routes)).Servers {
+		for _, s := range servers {
+			if p.Locate(dc, s.Addr.String()) == address {
+				p.cfg.Router.Tell(&messages.ServerFailed{Datacenter: dc, Address: s.Addr.String()})
+			}
+		}
 	}
 }
 

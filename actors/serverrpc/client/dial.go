@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/util/outbound"
 	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
+	"github.com/actor-consul/consul/messages"
 )
 
 // A Dialer opens connections to port 8300 of servers, with or without TLS.
@@ -94,6 +95,20 @@ const throughGateways = " (through mesh gateways)"
 // BehindGateways returns the address of a server that is reached through mesh gateways.
 func BehindGateways(server, datacenter string) string {
 	return server + "." + datacenter + throughGateways
+}
+
+// Locate returns a server's key in the pool. Behind gateways, servers in different datacenters may have the same IP address.
+func (p *Pool) Locate(datacenter, address string) string {
+	if p.cfg.Gateways == nil || datacenter == p.cfg.Datacenter {
+		return address
+	}
+	name := messages.AnyServer // it has just failed or left
+	for _, s := range p.cfg.Routes.Load().Servers[datacenter] {
+		if s.Addr.String() == address {
+			name = s.Name
+		}
+	}
+	return BehindGateways(name, datacenter)
 }
 
 // dialKind opens a connection of its own for a protocol.

@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/request/memory"
 	"github.com/actor-consul/consul/messages"
 )
@@ -45,19 +46,15 @@ type Config struct {
 	// the certificate of this agent, including its first byte. Default: Dial is used, as for other requests.
 	DialUnverified func(ctx context.Context, address string) (net.Conn, error)
 
-	// Lost is called when a connection has ended that the pool has not closed, on a goroutine
-	// of the pool. Optional.
-	Lost func(address string)
+	// GossipLAN and GossipWAN are told when a connection has ended that the pool has not closed, and Router when a server is stopping.
+	// All are optional.
+	GossipLAN, GossipWAN ask.Address[messages.Gossip]
+	Router               ask.Address[messages.Router]
+	Routes               *messages.Published[messages.Routes] // required with Router or Gateways
 
-	// Retired is called as soon as a server announces that it is stopping, on a goroutine of the pool. Optional.
-	Retired func(address string)
-
-	// Cluster returns the ID of this agent's cluster, or "". Requests do not go to another cluster's servers in Datacenter. Optional.
-	Cluster    func() string
+	// LAN has the ID of this agent's cluster. Another cluster's servers in Datacenter get no requests, and are reported to GossipLAN. Optional.
+	LAN        *messages.Published[messages.PoolView]
 	Datacenter string
-
-	// Foreign is called with the address and the cluster ID of such a server, on the caller's goroutine. Optional.
-	Foreign func(address, cluster string)
 
 	// Memory is for large replies to requests that have no memory.Account. nil: they have no limit.
 	Memory *memory.Budget
