@@ -180,6 +180,14 @@ func (s *RaftStatus) WhyUnwritable() error {
 // Leads reports whether this server is the leader. A nil status leads nothing.
 func (s *RaftStatus) Leads() bool { return s != nil && s.State == Leader }
 
+// PeersWithLeader returns the peer set, or nil if no leader is known. A nil status knows none.
+func (s *RaftStatus) PeersWithLeader() []RaftServer {
+	if s == nil || s.LeaderAddr == "" {
+		return nil
+	}
+	return s.Peers()
+}
+
 // WhyNoLeader calls Obstacle. It returns "" for a nil status.
 func (s *RaftStatus) WhyNoLeader() string {
 	if s == nil || s.Obstacle == nil {

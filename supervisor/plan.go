@@ -105,7 +105,7 @@ func (b *builder) awaitReplacement(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, promotionWait)
 	defer cancel()
 	for first := true; ctx.Err() == nil; first = false {
-		name, voter := raft.Replacement(b.cfg.Node.ID, b.peersWithLeader(), b.lan.Load())
+		name, voter := raft.Replacement(b.cfg.Node.ID, b.raft.Load().PeersWithLeader(), b.lan.Load())
 		if name == "" || voter {
 			return name
 		}
@@ -116,12 +116,6 @@ func (b *builder) awaitReplacement(ctx context.Context) string {
 		wallclock.Pause(ctx, promotionPoll)
 	}
 	return ""
-}
-
-// returns reports whether this server is leaving only until its next start.
-func (b *builder) returns() bool {
-	stop := b.stopping.Load()
-	return b.cfg.Server && stop != nil && stop.Begin.Returns
 }
 
 // returnFile is beside the Raft log, so that a server without the log does not return.

@@ -248,9 +248,9 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		PoolConfig:       settings,
 		DataDir:          cfg.DataDir,
 		EncryptConfig:    cfg.Encrypt,
-		ManagedKeys:      b.managedGossipKeys(),
+		Credentials:      b.secureCredentials(),
 		RejoinAfterLeave: cfg.RejoinAfterLeave,
-		Returns:          b.returns,
+		Stopping:         &b.stopping,
 		ReturnFile:       b.returnFile(pool),
 		RetryJoin:        cfg.Settings.RetryJoin[pool],
 		JoinFirst:        pool == messages.LAN && cfg.Raft.Bootstrap && tags[messages.ClusterTag] == "",
@@ -262,8 +262,7 @@ func (b *builder) gossip(pool messages.Pool) actor.Producer {
 		RemovePeer:       removePeer,
 		Gateways:         gateways,
 		Conditions:       b.reporter(actorName),
-		InQuorum:         b.inQuorum,
-		RaftPeers:        b.peersWithLeader,
+		Raft:             &b.raft,
 		AwaitsRestore:    func() bool { return pool == messages.WAN && b.postponesWAN() },
 	})
 }

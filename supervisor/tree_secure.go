@@ -125,17 +125,12 @@ func (b *builder) managedTokens() map[messages.TokenUse]string {
 	return nil
 }
 
-// managedGossipKeys returns the source of the gossip keys, or nil if the agent is not secure.
-func (b *builder) managedGossipKeys() func() []secret.Text {
+// secureCredentials returns nil if the agent is not secure.
+func (b *builder) secureCredentials() *messages.Published[enroll.Credentials] {
 	if b.cfg.Secure == nil {
 		return nil
 	}
-	return func() (keys []secret.Text) {
-		for _, key := range b.credentials.Load().GossipKeys {
-			keys = append(keys, secret.Text(key))
-		}
-		return keys
-	}
+	return &b.credentials
 }
 
 // firstTokens returns the management tokens of a new cluster. Either may be empty.

@@ -12,7 +12,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/request/operations"
-	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -66,23 +65,4 @@ func (b *builder) meshConditions() []statusrpc.Condition {
 // reporter returns the reporter for an actor's conditions.
 func (b *builder) reporter(name string) condition.Reporter {
 	return condition.Reporter{Supervisor: b.address(toSupervisor, name), Actor: name, Jobs: &b.jobs}
-}
-
-// inQuorum reports whether this server knows a leader and at least two other voters.
-func (b *builder) inQuorum() bool {
-	others := 0
-	for _, p := range b.peersWithLeader() {
-		if p.Voter && p.ID != b.cfg.Node.ID {
-			others++
-		}
-	}
-	return others > 1 // of two servers, either could be at fault
-}
-
-// peersWithLeader returns the peer set, or nil if this agent knows no Raft leader.
-func (b *builder) peersWithLeader() []messages.RaftServer {
-	if s := b.raft.Load(); s != nil && s.LeaderAddr != "" {
-		return s.Peers()
-	}
-	return nil
 }

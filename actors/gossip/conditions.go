@@ -40,7 +40,7 @@ func (a *gossipActor) diagnose() {
 	if d.tick(acked) && !d.testing {
 		if witnesses := d.witnesses(a.cfg.View.Load().Members, a.cfg.NodeName, rand.N[int]); len(witnesses) > 0 {
 			d.testing = true
-			inQuorum := a.cfg.InQuorum != nil && a.cfg.InQuorum()
+			inQuorum := hasTwoOtherVoters(a.cfg.Raft.Load().PeersWithLeader(), a.cfg.NodeID)
 			if inQuorum {
 				witnesses = withServers(witnesses, othersAlive(a.cfg.View.Load().Members, a.cfg.NodeName))
 			}
@@ -116,7 +116,7 @@ func (a *gossipActor) pathTested(msg *pathTested) {
 	d.testing = false
 	if d.record(msg.result, isServer(a.lib.self)); d.cause != was && d.cause != "" {
 		c := a.pathCondition()
-		remedy := condition.Advice(c, a.cfg.NodeName, a.cfg.Datacenter, a.cfg.ManagedKeys != nil)
+		remedy := condition.Advice(c, a.cfg.NodeName, a.cfg.Datacenter, a.cfg.Credentials != nil)
 		a.log.Error(a.cfg.logPrefix()+" "+c.Detail, zap.String("remedy", remedy), logfield.Cause(string(c.Cause)))
 	}
 	a.reportConditions()
@@ -186,12 +186,12 @@ func (a *gossipActor) recordJoin(j *joinAttempt) {
 // isOutside reports whether this agent needs other servers and has joined none. Otherwise a rejected join is the other side's problem.
 func (a *gossipActor) isOutside() bool {
 	members := a.cfg.View.Load().Members
-	return lacksServers(a.cfg.Pool, a.self(), members, a.cfg.RaftPeers()) && !hasOwnServer(members, a.self())
+	return lacksServers(a.cfg.Pool, a.self(), members, a.cfg.Raft.Load().PeersWithLeader()) && !hasOwnServer(members, a.self())
 }
 
 func (a *gossipActor) reportConditions() {
 	d, now := &a.diagnosis, time.Now()
-	all := d.rejections.conditions(now, a.cfg.ManagedKeys != nil)
+	all := d.rejections.conditions(now, a.cfg.Credentials != nil)
 	if now.Before(d.rejected.expires) && a.isOutside() {
 		all = []statusrpc.Condition{{Cause: d.rejected.cause, Detail: d.rejected.detail}}
 	} else {
@@ -201,11 +201,11 @@ func (a *gossipActor) reportConditions() {
 		all = append(all, a.pathCondition())
 	}
 	for i, c := range all {
-		if c.Cause == condition.GossipKeyMismatch && a.cfg.ManagedKeys != nil {
+		if c.Cause == condition.GossipKeyMismatch && a.cfg.Credentials != nil {
 			all[i].Cause = condition.GossipKeyOutdated
 		}
 		if c.Cause == condition.ForeignCluster && !slices.Contains(d.reported, c) {
-			remedy := condition.Advice(c, c.Peer, a.cfg.Datacenter, a.cfg.ManagedKeys != nil)
+			remedy := condition.Advice(c, c.Peer, a.cfg.Datacenter, a.cfg.Credentials != nil)
 			a.log.Warn(fmt.Sprintf("%s rejected gossip with %s: %s", a.cfg.logPrefix(), c.Peer, c.Detail), zap.String("remedy", remedy),
 				logfield.Cause(string(c.Cause)), logfield.Address(c.Peer))
 		}

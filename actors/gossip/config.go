@@ -15,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/secret"
 )
@@ -57,17 +58,16 @@ type Config struct {
 
 	messages.EncryptConfig
 
-	// ManagedKeys returns the pool's keys in base64, the primary key first. It is called at each start and for each SyncGossipKeys,
-	// from any goroutine, and must not block. If it is set, EncryptKey and the keyring file are ignored, and other members can
-	// neither list nor change the keys. Optional.
-	ManagedKeys func() []secret.Text
+	// Credentials holds the pool's keys, which the actor reads at each start and for each SyncGossipKeys. If it is set, EncryptKey and
+	// the keyring file are ignored, and other members can neither list nor change the keys. Optional.
+	Credentials *messages.Published[enroll.Credentials]
 
 	RejoinAfterLeave bool
 	RetryJoin        messages.RetryJoin // agents to join at the start, and whenever servers are missing
 	JoinFirst        bool               // the start waits briefly for the first attempt of RetryJoin, so that Raft sees an existing cluster
 
-	// Returns reports whether the agent's leave is temporary. It then keeps its peers in ReturnFile. Both are optional.
-	Returns    func() bool
+	// Stopping tells whether the agent's leave is temporary. A server then keeps its peers in ReturnFile. Both are optional.
+	Stopping   *messages.Published[messages.LeaveStarted]
 	ReturnFile string
 
 	Profile Profile // default: the one of Pool
@@ -76,11 +76,8 @@ type Config struct {
 	Events      ask.Address[messages.Event] // receives UserEventReceived; optional
 	Local       ask.Address[messages.Local] // receives PoolRejoined; optional
 
-	Conditions condition.Reporter // optional; the WAN pool reports only failing joins
-	InQuorum   func() bool        // reports whether Raft works between this server and others; optional
-
-	// RaftPeers returns the peer set while this server knows a leader, and otherwise nothing. The default returns nothing.
-	RaftPeers func() []messages.RaftServer
+	Conditions condition.Reporter                       // optional; the WAN pool reports only failing joins
+	Raft       *messages.Published[messages.RaftStatus] // empty on a client agent; optional
 
 	// AwaitsRestore keeps the pool closed at the start, until it returns false. It must not block. The default returns false.
 	AwaitsRestore func() bool
@@ -124,9 +121,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.RetryInterval == 0 {
 		c.RetryInterval = 30 * time.Second
-	}
-	if c.RaftPeers == nil {
-		c.RaftPeers = func() []messages.RaftServer { return nil }
 	}
 	if c.AwaitsRestore == nil {
 		c.AwaitsRestore = func() bool { return false }

@@ -26,7 +26,7 @@ type keyring struct {
 // loadKeyring reads the keyring file, or creates it with the configured key. Its errors
 // and warnings never contain a key.
 func loadKeyring(cfg Config) (keyring, error) {
-	if cfg.ManagedKeys != nil {
+	if cfg.Credentials != nil {
 		keys := new(memberlist.Keyring)
 		return keyring{keys: keys}, cfg.loadManagedKeys(keys)
 	}
@@ -192,7 +192,7 @@ func (c Config) explainJoinError(err error, keyed bool) error {
 	has := func(text string) bool { return strings.Contains(err.Error(), text) }
 	mixed := has("encryption is not configured") || has("remote state is not encrypted")
 	switch {
-	case has("no installed keys could decrypt") && c.ManagedKeys != nil:
+	case has("no installed keys could decrypt") && c.Credentials != nil:
 		return &keyMismatch{err, "the remote agent uses a different gossip key: agents fetch the current keys from the servers, " +
 			"so check that both belong to this cluster and can reach the server port (8300 by default)"}
 	case has("no installed keys could decrypt"):
@@ -203,7 +203,7 @@ func (c Config) explainJoinError(err error, keyed bool) error {
 		return &keyMismatch{err, advice}
 	case otherProtocol.MatchString(err.Error()):
 		return explainWrongPort(err)
-	case mixed && c.ManagedKeys != nil:
+	case mixed && c.Credentials != nil:
 		return &keyMismatch{err, "gossip is not encrypted there: start that agent with a join token from `consul join-token create`"}
 	case mixed && keyed:
 		return &keyMismatch{err, "gossip is not encrypted there, but this agent has a key: to encrypt a running pool, use encrypt_verify_incoming and encrypt_verify_outgoing"}

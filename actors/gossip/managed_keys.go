@@ -12,11 +12,11 @@ import (
 	"github.com/actor-consul/consul/messages"
 )
 
-// loadManagedKeys makes ring equal to ManagedKeys. If a key is invalid, ring stays unchanged.
+// loadManagedKeys makes ring equal to the keys in Credentials. If a key is invalid, ring stays unchanged.
 func (c Config) loadManagedKeys(ring *memberlist.Keyring) error {
 	var keys [][]byte
-	for i, text := range c.ManagedKeys() {
-		key, err := decodeKey(text.Reveal())
+	for i, text := range c.Credentials.Load().GossipKeys {
+		key, err := decodeKey(text)
 		if err != nil {
 			return c.errorf("key number %d from the servers: %w; replace it with `consul credentials rotate-gossip-key`", i+1, err)
 		}
@@ -54,7 +54,7 @@ func hideKeys(conf *serf.Config) {
 }
 
 func (a *gossipActor) syncKeys(ctx actor.Context, msg *messages.SyncGossipKeys) {
-	if a.cfg.ManagedKeys == nil {
+	if a.cfg.Credentials == nil {
 		msg.Refuse(a.cfg.errorf("the servers do not manage this agent's keys; change them with `consul keyring`"))
 		return
 	}

@@ -8,13 +8,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/realtime"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/secret"
@@ -25,24 +25,30 @@ func keyOf(letter rune) string {
 	return base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{byte(letter)}, 32))
 }
 
-// keySource holds an agent's managed keys, one letter for each.
-type keySource struct{ letters atomic.Pointer[string] }
+// keySource holds an agent's managed keys.
+type keySource struct {
+	credentials messages.Published[enroll.Credentials]
+}
 
 func manage(cfg *Config, letters string) *keySource {
 	s := &keySource{}
-	s.letters.Store(&letters)
-	cfg.ManagedKeys = func() (keys []secret.Text) {
-		for _, letter := range *s.letters.Load() {
-			keys = append(keys, secret.Text(keyOf(letter)))
-		}
-		return keys
-	}
+	s.publish(letters)
+	cfg.Credentials = &s.credentials
 	return s
+}
+
+// publish sets one key for each letter.
+func (s *keySource) publish(letters string) {
+	c := new(enroll.Credentials)
+	for _, letter := range letters {
+		c.GossipKeys = append(c.GossipKeys, keyOf(letter))
+	}
+	s.credentials.Publish(c)
 }
 
 func (s *keySource) sync(t *testing.T, a *agent, letters string) {
 	t.Helper()
-	s.letters.Store(&letters)
+	s.publish(letters)
 	if _, err := do(t, a, &messages.SyncGossipKeys{}); err != nil {
 		t.Fatal(err)
 	}
@@ -87,9 +93,9 @@ func TestManagedKeysAreTheOnlySource(t *testing.T) {
 	keys := manage(&cfg, "a")
 	a := start(t, cfg)
 	keys.sync(t, a, "ba")
-	keys.letters.Store(new("c"))
+	keys.publish("c")
 	a.crash(t)
-	keys.letters.Store(new(""))
+	keys.publish("")
 	if _, err := do(t, a, &messages.SyncGossipKeys{}); err == nil {
 		t.Error("an empty list of keys was accepted")
 	}

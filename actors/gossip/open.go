@@ -48,7 +48,7 @@ type library struct {
 	self         messages.Member
 	keys         *memberlist.Keyring
 	keyringFile  *keyringFile
-	managedKeys  bool // see Config.ManagedKeys
+	managedKeys  bool // see Config.Credentials
 	port         uint16
 	warnings     []string // for the operator
 
@@ -85,7 +85,7 @@ var errAwaitsRestore = errors.New("this server waits for a snapshot restore, and
 func open(p openOptions, events chan<- serf.Event) (*library, error) {
 	lib := &library{keys: p.keys, addressClaims: make(chan addressClaim, maxWaitingClaims), reportedLeaves: make(chan []string, 1)}
 	lib.rejections, lib.echoTurn = make(chan rejection, maxStreams), make(chan struct{}, 1)
-	lib.managedKeys, lib.invitations.received = p.cfg.ManagedKeys != nil, make(chan string, 1)
+	lib.managedKeys, lib.invitations.received = p.cfg.Credentials != nil, make(chan string, 1)
 	stored, err := openFiles(p, lib)
 	if err != nil {
 		return nil, err

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/secret"
 )
 
 const sharedKey = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
@@ -34,7 +34,8 @@ func TestClientPrefersStoredCluster(t *testing.T) {
 					case "encrypted":
 						cfg.EncryptKey = sharedKey
 					case "managed_keys":
-						cfg.ManagedKeys = func() []secret.Text { return []secret.Text{sharedKey} }
+						cfg.Credentials = new(messages.Published[enroll.Credentials])
+						cfg.Credentials.Publish(&enroll.Credentials{GossipKeys: []string{sharedKey}})
 					}
 					return start(t, cfg)
 				}

@@ -30,7 +30,7 @@ func (a *gossipActor) inPool(req messages.Refuser) bool {
 }
 
 func (a *gossipActor) changeKeyring(msg *messages.ChangeKeyring) {
-	if a.cfg.ManagedKeys != nil {
+	if a.cfg.Credentials != nil {
 		msg.Refuse(messages.ErrManagedKeys)
 		return
 	}

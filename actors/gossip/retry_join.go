@@ -122,7 +122,7 @@ func (a *gossipActor) reconfigure(ctx actor.Context, msg *messages.Reconfigure) 
 // site start at once. The start fails if an agent has answered and the two do not match, since
 // that takes another configuration. Outdated managed keys do not: the agent fetches the current ones.
 func (a *gossipActor) startJoinFinished(ctx actor.Context, msg *joinAttempt) {
-	if msg.reached == 0 && a.shared.join.phase == joinStarting && (msg.refused || a.cfg.ManagedKeys == nil && errors.As(msg.err, new(*keyMismatch))) {
+	if msg.reached == 0 && a.shared.join.phase == joinStarting && (msg.refused || a.cfg.Credentials == nil && errors.As(msg.err, new(*keyMismatch))) {
 		err := a.cfg.errorf("%s %v cannot join: %w", a.cfg.joinFlag("-join"), msg.addrs, msg.err)
 		a.notifyParent(ctx, &messages.StartFailed{Err: err})
 		return

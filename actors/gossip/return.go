@@ -18,7 +18,7 @@ import (
 // prepareReturn runs before the agent leaves the pool. It returns how long the leave must wait for the broadcast of ReturnsTag, because
 // members ignore the tags of an agent that has left.
 func (a *gossipActor) prepareReturn() time.Duration {
-	if a.cfg.Returns == nil || !a.cfg.Returns() {
+	if stop := a.cfg.Stopping.Load(); !isServer(a.self()) || stop == nil || !stop.Begin.Returns {
 		a.saveReturnPeers(nil)
 		return 0
 	}
@@ -37,7 +37,7 @@ func (a *gossipActor) finishReturn(members []messages.Member) {
 	if !a.lib.returning || a.shared.leaving {
 		return
 	}
-	if len(a.snapshotPeers) == 0 || len(a.cfg.RaftPeers()) > 0 && hasOtherServer(members, a.cfg.NodeName) {
+	if len(a.snapshotPeers) == 0 || len(a.cfg.Raft.Load().PeersWithLeader()) > 0 && hasOtherServer(members, a.cfg.NodeName) {
 		a.lib.returning = false
 		a.saveReturnPeers(nil)
 	}

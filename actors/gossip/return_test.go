@@ -26,17 +26,18 @@ func TestReturnAfterLeave(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
 				cfg, other := configOn(at[0], "a", "consul"), configOn(at[1], "b", "consul")
-				cfg.DataDir, cfg.Returns = t.TempDir(), func() bool { return tt.interrupted }
+				cfg.DataDir, cfg.Stopping = t.TempDir(), new(messages.Published[messages.LeaveStarted])
+				cfg.Stopping.Publish(&messages.LeaveStarted{Begin: messages.BeginLeave{Returns: tt.interrupted}})
 				cfg.ReturnFile = filepath.Join(cfg.DataDir, "return")
 				if tt.listed {
 					other = configOn(at[1], "b", "consul", at[0])
 				}
-				other.RaftPeers = func() (peers []messages.RaftServer) {
+				other.Raft = withLeader(func() (peers []messages.RaftServer) {
 					for range tt.voters {
 						peers = append(peers, messages.RaftServer{ID: "id-b", Voter: true})
 					}
 					return peers
-				}
+				})
 				a, b := start(t, cfg), start(t, other)
 				b.join(t, a)
 				time.Sleep(time.Minute)

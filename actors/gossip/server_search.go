@@ -20,7 +20,7 @@ import (
 
 // lacksServers reports whether the agent needs more servers than the pool has.
 func (a *gossipActor) lacksServers() bool {
-	return !a.shared.leaving && lacksServers(a.cfg.Pool, a.self(), a.cfg.View.Load().Members, a.cfg.RaftPeers())
+	return !a.shared.leaving && lacksServers(a.cfg.Pool, a.self(), a.cfg.View.Load().Members, a.cfg.Raft.Load().PeersWithLeader())
 }
 
 // scheduleSearch logs why the last attempt failed, and schedules the next one.

@@ -54,9 +54,9 @@ func TestRebuiltServersAreFound(t *testing.T) {
 				old := server(at[1], "old")
 				cfg := configOn(at[0], "a", tt.role)
 				cfg.Pool, cfg.RetryMax = tt.pool, 1
-				cfg.RaftPeers = func() []messages.RaftServer {
+				cfg.Raft = withLeader(func() []messages.RaftServer {
 					return []messages.RaftServer{{ID: map[*memTransport]string{at[1]: "id-old", at[2]: "id-new"}[current.Load()]}}
-				}
+				})
 				cfg.RetryJoin.Sources = []messages.AgentSource{{Find: func(context.Context) ([]string, error) {
 					lookups.Add(1)
 					return []string{current.Load().addr().String()}, nil
@@ -169,7 +169,7 @@ func TestServerThatLeftIsNotDialled(t *testing.T) {
 	inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
 		cfg := configOn(at[0], "a", "consul", at[1], at[2])
 		cfg.DataDir, cfg.Tags["port"], cfg.Tags["expect"] = t.TempDir(), "8300", "3"
-		cfg.RaftPeers = func() []messages.RaftServer { return []messages.RaftServer{{ID: "id-a"}, {ID: "id-b"}} }
+		cfg.Raft = withLeader(func() []messages.RaftServer { return []messages.RaftServer{{ID: "id-a"}, {ID: "id-b"}} })
 		start(t, configOn(at[1], "b", "consul"))
 		gone, a := start(t, configOn(at[2], "gone", "consul")), start(t, cfg)
 		time.Sleep(time.Minute)
@@ -193,6 +193,22 @@ func TestResolve(t *testing.T) {
 	} {
 		if got, err := resolve(t.Context(), addr, 8301); !slices.Contains(got, want) {
 			t.Errorf("%s resolves to %v, %v; want %s", addr, got, err, want)
+		}
+	}
+}
+
+// withLeader returns the Raft status of a server that knows a leader.
+func withLeader(peers func() []messages.RaftServer) *messages.Published[messages.RaftStatus] {
+	status := new(messages.Published[messages.RaftStatus])
+	status.Publish(&messages.RaftStatus{LeaderAddr: "leader", Peers: peers})
+	return status
+}
+
+func TestHasTwoOtherVoters(t *testing.T) {
+	peers := []messages.RaftServer{{ID: "a", Voter: true}, {ID: "b", Voter: true}, {ID: "c"}}
+	for self, want := range map[string]bool{"a": false, "c": true} {
+		if got := hasTwoOtherVoters(peers, self); got != want {
+			t.Errorf("%s: got %t", self, got)
 		}
 	}
 }

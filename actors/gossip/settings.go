@@ -89,7 +89,7 @@ func memberlistConfig(cfg Config, keys *memberlist.Keyring, d *joinDelegate, log
 	c.GossipVerifyIncoming = cfg.EncryptVerifyIncoming
 	c.GossipVerifyOutgoing = cfg.EncryptVerifyOutgoing
 	c.DeadNodeReclaimTime = deadNodeReclaim
-	if cfg.ManagedKeys != nil { // the servers decide when a name is free
+	if cfg.Credentials != nil { // the servers decide when a name is free
 		c.DeadNodeReclaimTime = time.Nanosecond // 0 means never
 	}
 	c.Logger = logger

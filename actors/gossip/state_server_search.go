@@ -26,7 +26,7 @@ func mayReturn(m messages.Member) bool {
 	return m.Status == messages.MemberFailed || m.Status != messages.MemberAlive && m.Tags[messages.ReturnsTag] != ""
 }
 
-// lacksServers reports whether the agent self needs more servers than the pool has. peers is the result of Config.RaftPeers.
+// lacksServers reports whether the agent self needs more servers than the pool has. peers is the result of RaftStatus.PeersWithLeader.
 func lacksServers(pool messages.Pool, self messages.Member, members []messages.Member, peers []messages.RaftServer) bool {
 	served, alive := map[string]bool{}, map[string]bool{} // by datacenter, and by node ID
 	for _, m := range members {
@@ -65,4 +65,9 @@ func worthJoining(addrs []string, members []messages.Member, mayMove bool) []str
 func cutNodeName(addr string) (prefix, hostPort string) {
 	i := strings.IndexByte(addr, '/') + 1
 	return addr[:i], addr[i:]
+}
+
+// hasTwoOtherVoters reports whether working Raft shows that this server's network is fine. Of two servers, either could be at fault.
+func hasTwoOtherVoters(peers []messages.RaftServer, self string) bool {
+	return len(messages.QuorumOf(peers, func(p messages.RaftServer) bool { return p.ID != self }).Working) > 1
 }
