@@ -25,8 +25,8 @@ func (b *builder) certs() actor.Producer {
 		FollowRoots: func(ctx context.Context, datacenter string, deliver func(string, uint64, error)) {
 			certs.FollowRoots(ctx, b.follower, datacenter, deliver)
 		},
-		NodeName: b.cfg.Node.Name, Conditions: b.reporter(certs.Name), Tokens: b.tokens.Load, MaxRetryDelay: b.credentialInterval,
-		Managed: b.managedCertificate(), Revoked: b.revoked(), Local: &b.local,
+		NodeName: b.cfg.Node.Name, Conditions: b.reporter(certs.Name), Tokens: &b.tokens, MaxRetryDelay: b.credentialInterval,
+		Credentials: b.secureCredentials(), Revoked: b.revoked(), Local: &b.local,
 		Sign: func(ctx context.Context, args *wire.AutoEncryptRequest) (*wire.SignedResponse, error) {
 			signed := new(wire.SignedResponse)
 			return signed, dispatch.Do(ctx, b.access(certs.Name), dispatch.AutoEncryptSign, args, signed)

@@ -84,19 +84,6 @@ func (b *builder) issuer() actor.Producer {
 	})
 }
 
-// managedCertificate returns the source of the certs actor's certificate, or nil if the agent is not secure.
-func (b *builder) managedCertificate() func() *wire.SignedResponse {
-	if b.cfg.Secure == nil {
-		return nil
-	}
-	return func() *wire.SignedResponse {
-		c := b.credentials.Load()
-		return &wire.SignedResponse{
-			IssuedCert: wire.IssuedCert{CertPEM: c.Cert, PrivateKeyPEM: secret.Text(c.Key)}, ManualCARoots: c.Roots, VerifyServerHostname: true,
-		}
-	}
-}
-
 // revoked returns the check for a removed node's certificate, or nil unless the agent is a secure server.
 func (b *builder) revoked() func(*x509.Certificate) bool {
 	if b.cfg.Secure == nil || !b.cfg.Server {

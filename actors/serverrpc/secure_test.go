@@ -18,12 +18,12 @@ import (
 	"github.com/actor-consul/consul/actors/agent/certs"
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/serverrpc/client"
 	"github.com/actor-consul/consul/actors/serverrpc/frame"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
-	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -43,12 +43,10 @@ func managedKeychain(t *testing.T, ca *catest.CA, revoked *revocation) *certs.Ke
 		return string(text)
 	}
 	k, own := certs.NewKeychain("dc1", "consul."), ca.Server()
-	signed := &wire.SignedResponse{
-		IssuedCert:    wire.IssuedCert{CertPEM: read(own.Cert), PrivateKeyPEM: secret.Text(read(own.Key))},
-		ManualCARoots: []string{read(ca.File)}, VerifyServerHostname: true,
-	}
+	var credentials messages.Published[enroll.Credentials]
+	credentials.Publish(&enroll.Credentials{Cert: read(own.Cert), Key: read(own.Key), Roots: []string{read(ca.File)}})
 	_, parent := actortest.Parent[messages.ServerRPC](t, actortest.System(t), certs.New(certs.Config{
-		Logger: zap.NewNop(), Keychain: k, Server: true, Managed: func() *wire.SignedResponse { return signed }, Revoked: revoked.check,
+		Logger: zap.NewNop(), Keychain: k, Server: true, Credentials: &credentials, Revoked: revoked.check,
 	}), certs.Name)
 	actortest.AwaitReady(t, parent)
 	return k

@@ -58,10 +58,7 @@ func (a *certsActor) requestAuto(ctx actor.Context) {
 		a.autoRequest.cancel()
 	}
 	latest, cancel := context.WithCancel(a.ctx)
-	r := &autoRequest{cancel: cancel}
-	if a.cfg.Tokens != nil {
-		r.tokens = a.cfg.Tokens()
-	}
+	r := &autoRequest{cancel: cancel, tokens: a.cfg.Tokens.Load()}
 	a.autoRequest = r
 	self, tasks, cfg, settings := mailbox.Self(ctx), work.Of(ctx), a.cfg, a.loads.config.AutoEncrypt
 	go func() {

@@ -44,6 +44,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages"
@@ -91,13 +92,13 @@ type Config struct {
 	First *wire.SignedResponse
 	// Keep stores each certificate from Sign, with its key, for the next start. It may block; calls do not overlap. Optional.
 	Keep func(*wire.SignedResponse)
-	// Tokens returns the agent's tokens. When they change, a failed Sign is retried immediately. Optional.
-	Tokens func() *messages.AgentTokens
+	// Tokens holds the agent's tokens. When they change, a failed Sign is retried immediately. Optional.
+	Tokens *messages.Published[messages.AgentTokens]
 	// MaxRetryDelay lowers the limit on the backoff after a failed Sign. Optional.
 	MaxRetryDelay func() time.Duration
 
-	// Managed returns the latest certificate, key and CAs of a secure agent. nil: the agent is not one.
-	Managed func() *wire.SignedResponse
+	// Credentials holds the latest certificate, key and CAs of a secure agent. nil: the agent is not one.
+	Credentials *messages.Published[enroll.Credentials]
 	// Revoked reports whether a secure agent must reject a peer's certificate on port 8300. It is called on goroutines. Optional.
 	Revoked func(*x509.Certificate) bool
 }
@@ -217,7 +218,7 @@ func (a *certsActor) load(ctx actor.Context, config messages.TLSConfig, asked *m
 		number: a.loads.started, config: config, asked: asked,
 		rules: rules{
 			server: a.cfg.Server, serverName: a.cfg.Keychain.serverName(), peers: a.cfg.Peers,
-			issued: config.AutoEncrypt.Request, auto: a.loads.auto, managed: a.cfg.Managed != nil, revoked: a.cfg.Revoked,
+			issued: config.AutoEncrypt.Request, auto: a.loads.auto, managed: a.cfg.Credentials != nil, revoked: a.cfg.Revoked,
 		},
 	})
 }

@@ -97,7 +97,7 @@ func TestRemedyEndsTheBackoff(t *testing.T) {
 		tokens.Publish(messages.NewAgentTokens(nil))
 		address, _ := actortest.Parent[messages.Certs](t, sys, New(Config{
 			Logger: zap.NewNop(), Keychain: NewKeychain("dc1", "consul."), NodeName: "web-1", TLS: config,
-			Tokens: tokens.Load, Conditions: condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)},
+			Tokens: &tokens, Conditions: condition.Reporter{Supervisor: supervisor.Address[messages.Supervisor](sys)},
 			Sign: func(context.Context, *wire.AutoEncryptRequest) (*wire.SignedResponse, error) {
 				calls.Add(1)
 				return nil, wire.ErrPermissionDenied

@@ -4,16 +4,22 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+
+	"github.com/actor-consul/consul/messages/secret"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 var errRevoked = errors.New("the peer's certificate belongs to a node that was removed from the cluster")
 
 // useManaged activates the latest certificate and CAs of a secure agent.
 func (a *certsActor) useManaged() error {
-	if a.cfg.Managed == nil {
+	c := a.cfg.Credentials.Load()
+	if c == nil {
 		return nil
 	}
-	cert, err := newAutoCert(a.cfg.Managed(), 0)
+	cert, err := newAutoCert(&wire.SignedResponse{
+		IssuedCert: wire.IssuedCert{CertPEM: c.Cert, PrivateKeyPEM: secret.Text(c.Key)}, ManualCARoots: c.Roots, VerifyServerHostname: true,
+	}, 0)
 	if err != nil {
 		return err
 	}

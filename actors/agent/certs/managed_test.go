@@ -21,6 +21,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/pki/agentca"
 	"github.com/actor-consul/consul/actors/lib/pki/agentca/catest"
 	"github.com/actor-consul/consul/actors/lib/pki/connectca"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
@@ -42,6 +43,13 @@ func signedBy(ca *catest.CA, ttl time.Duration) *wire.SignedResponse {
 		IssuedCert:    wire.IssuedCert{CertPEM: string(orPanic(os.ReadFile(f.Cert))), PrivateKeyPEM: secret.Text(orPanic(os.ReadFile(f.Key)))},
 		ManualCARoots: []string{string(orPanic(os.ReadFile(ca.File)))}, VerifyServerHostname: true,
 	}
+}
+
+// enrolledWith returns the credentials of a secure server.
+func enrolledWith(ca *catest.CA, ttl time.Duration) *messages.Published[enroll.Credentials] {
+	signed, current := signedBy(ca, ttl), new(messages.Published[enroll.Credentials])
+	current.Publish(&enroll.Credentials{Cert: signed.IssuedCert.CertPEM, Key: signed.IssuedCert.PrivateKeyPEM.Reveal(), Roots: signed.ManualCARoots})
+	return current
 }
 
 func startWith(t *testing.T, cfg Config) *stage {
@@ -80,15 +88,14 @@ func isRemoved(c *x509.Certificate) bool { return c.Subject.SerialNumber == "rem
 
 func TestManagedCertificate(t *testing.T) {
 	old, next := catest.New(t, "old"), catest.New(t, "next")
-	var current messages.Published[wire.SignedResponse]
-	current.Publish(signedBy(old, day))
-	s := startWith(t, Config{Server: true, Managed: current.Load, Revoked: isRemoved})
+	current := enrolledWith(old, day)
+	s := startWith(t, Config{Server: true, Credentials: current, Revoked: isRemoved})
 	if s.keys.AllowsPlain() || accept(s.keys.Incoming(), tls.Certificate{}) == nil || accept(s.keys.IncomingUnverified(), tls.Certificate{}) != nil {
 		t.Error("only enrollment must work without a client certificate")
 	}
-	current.Publish(signedBy(next, day))
+	current.Publish(enrolledWith(next, day).Load())
 	orPanic(ask.Do(t.Context(), s.at, &credentialrpc.ApplyCertificate{}))
-	current.Publish(&wire.SignedResponse{})
+	current.Publish(&enroll.Credentials{})
 	if _, err := ask.Do(t.Context(), s.at, &credentialrpc.ApplyCertificate{}); err == nil {
 		t.Error("an empty certificate was applied")
 	}
@@ -118,11 +125,11 @@ func TestMeshCertificateIsNotAnAgents(t *testing.T) {
 		cert := orPanic(connectca.Sign(orPanic(csr, err), signer, domain, "dc1", time.Now(), day))
 		return orPanic(tls.X509KeyPair([]byte(cert.CertPEM), []byte(key)))
 	}
-	managed, auto := func() *wire.SignedResponse { return signedBy(ca, day) }, messages.AutoEncrypt{Allow: true}
+	managed, auto := enrolledWith(ca, day), messages.AutoEncrypt{Allow: true}
 	for mode, cfg := range map[string]Config{
 		"auto_encrypt": {TLS: messages.TLSConfig{RPC: sectionOf(ca, ca.Server()), AutoEncrypt: auto}},
-		"secure":       {Managed: managed, Revoked: isRemoved},
-		"both":         {Managed: managed, Revoked: isRemoved, TLS: messages.TLSConfig{AutoEncrypt: auto}},
+		"secure":       {Credentials: managed, Revoked: isRemoved},
+		"both":         {Credentials: managed, Revoked: isRemoved, TLS: messages.TLSConfig{AutoEncrypt: auto}},
 	} {
 		keys := startWith(t, cfg).keys
 		keys.MeshRoots = func() (uint64, []string) { return 1, []string{root.RootCert} }
@@ -135,7 +142,7 @@ func TestMeshCertificateIsNotAnAgents(t *testing.T) {
 			"peering":      {sign(connectca.RequestForServer(domain, "dc1")), false},
 			"client agent": {sign(connectca.RequestForClient("dc1", "c1", nil, nil)), mode != "secure"},
 			"WAN server":   {keyPair(ca.Issue(agentca.Template{Role: agentca.Server, Datacenter: "dc2"})), true},
-			"removed":      {keyPair(ca.Issue(agentca.Template{Role: agentca.Client, Datacenter: "dc1", Identity: "removed"})), cfg.Managed == nil},
+			"removed":      {keyPair(ca.Issue(agentca.Template{Role: agentca.Client, Datacenter: "dc1", Identity: "removed"})), cfg.Credentials == nil},
 		} {
 			if err := accept(keys.Incoming(), tt.cert); (err == nil) != tt.want {
 				t.Errorf("%s, %s: %v, want accepted = %t", mode, name, err, tt.want)
@@ -154,13 +161,15 @@ func TestRenewalIgnoresHTTPSFiles(t *testing.T) {
 				return signedBy(ca, time.Hour), nil
 			}
 			if cfg.TLS.AutoEncrypt.Request = !tt.managed; tt.managed {
-				cfg.Managed = func() *wire.SignedResponse { return signedBy(ca, time.Hour) }
+				cfg.Credentials = enrolledWith(ca, time.Hour)
 			}
 			s := startWith(t, cfg)
 			if synctest.Wait(); tt.vanished {
 				orPanic(0, os.Remove(https.Cert))
 			}
-			time.Sleep(2 * time.Hour)
+			if time.Sleep(2 * time.Hour); tt.managed {
+				cfg.Credentials.Publish(enrolledWith(ca, time.Hour).Load())
+			}
 			if _, err := ask.Do(t.Context(), s.at, &credentialrpc.ApplyCertificate{}); err != nil || !s.keys.Identified(time.Now()) {
 				t.Errorf("%+v: the certificate was not renewed: %v", tt, err)
 			}
