@@ -30,7 +30,7 @@ func (b *builder) agentTokens() actor.Producer {
 	a := b.cfg.ACL
 	return tokens.New(tokens.Config{
 		Logger: b.logger(tokens.Name), Configured: b.cfg.Settings.Tokens, Persist: a.PersistTokens, DataDir: b.cfg.DataDir, Tokens: &b.tokens,
-		Checks: b.tokenChecks(), Managed: b.managedTokens, Local: b.address(toLocal, tokens.Name), Recheck: b.resolver.Recheck,
+		Checks: b.tokenChecks(), Credentials: &b.credentials, Local: b.address(toLocal, tokens.Name), Recheck: b.resolver.Recheck,
 	})
 }
 

@@ -100,18 +100,6 @@ func (b *builder) roster() func() enroll.Roster {
 	return func() enroll.Roster { return enroll.Roster{View: b.fsm.View(), Adopted: b.credentials.Load().Adopted} }
 }
 
-// managedTokens returns the ACL tokens from the leader, if there are any.
-func (b *builder) managedTokens() map[messages.TokenUse]string {
-	if c := b.credentials.Load(); c != nil && c.AgentToken != "" {
-		tokens := map[messages.TokenUse]string{messages.TokenForAgent: c.AgentToken}
-		if c.DNSToken != "" {
-			tokens[messages.TokenForDNS] = c.DNSToken
-		}
-		return tokens
-	}
-	return nil
-}
-
 // secureCredentials returns nil if the agent is not secure.
 func (b *builder) secureCredentials() *messages.Published[enroll.Credentials] {
 	if b.cfg.Secure == nil {

@@ -24,6 +24,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/actorkit/work"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 )
@@ -44,8 +45,8 @@ type Config struct {
 	Checks     *Checks                                   // nil: the tokens are not checked
 	Local      ask.Address[messages.Local]               // gets TokensChanged
 
-	// Managed returns the latest tokens from the leader of a secure cluster. Optional.
-	Managed func() map[messages.TokenUse]string
+	// Credentials holds the latest tokens from the leader of a secure cluster. Optional.
+	Credentials *messages.Published[enroll.Credentials]
 	// Recheck keeps the agent's cache of clients' tokens up to date. It runs on a goroutine until the actor stops. Optional.
 	Recheck func(context.Context)
 }
@@ -141,8 +142,12 @@ func (a *tokensActor) startRecheck() {
 
 func (a *tokensActor) readManaged() (changed bool) {
 	before := a.state.managed
-	if a.cfg.Managed != nil {
-		a.state.managed = a.cfg.Managed()
+	a.state.managed = nil
+	if c := a.cfg.Credentials.Load(); c != nil && c.AgentToken != "" {
+		a.state.managed = map[messages.TokenUse]string{messages.TokenForAgent: c.AgentToken}
+		if c.DNSToken != "" {
+			a.state.managed[messages.TokenForDNS] = c.DNSToken
+		}
 	}
 	return !maps.Equal(before, a.state.managed)
 }
