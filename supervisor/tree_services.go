@@ -40,19 +40,14 @@ func (b *builder) localState() actor.Producer {
 		View:               &b.local,
 		Health:             b.address(toHealth, local.Name),
 		Certs:              b.address(toCerts, local.Name),
-		Members: func() int {
-			if pool := b.lan.Load(); pool != nil {
-				return len(pool.Members)
-			}
-			return 1
-		},
+		Pool:               &b.lan,
+		Tokens:             &b.tokens,
 		Read: func(ctx context.Context) (*wire.NodeServices, wire.HealthChecks, error) {
 			return local.ReadNode(ctx, b.access(local.Name), n.Datacenter, n.Name)
 		},
-		HidesServices:   b.hidesServices,
-		Register:        b.registerLocal,
-		DefinitionToken: func() string { return b.tokens.Load().Secret(messages.TokenForDefinitions) },
-		Deregister:      b.deregisterLocal,
+		HidesServices: b.hidesServices,
+		Register:      b.registerLocal,
+		Deregister:    b.deregisterLocal,
 		Report: func(ctx context.Context, r *wire.RegisterRequest) error {
 			return dispatch.Write(ctx, b.access(local.Name), endpoint.ReportCheck, r, new(struct{}))
 		},

@@ -48,10 +48,10 @@ func fetch(ctx context.Context, name string, read func(context.Context) (*wire.N
 // actor: a write of the previous instance ends before the next one begins, and a
 // withdrawn node is never written again.
 type catalogWriter struct {
-	register        func(context.Context, *wire.RegisterRequest) error
-	deregister      func(context.Context, *wire.DeregisterRequest) error
-	report          func(context.Context, *wire.RegisterRequest) error
-	definitionToken func() string
+	register   func(context.Context, *wire.RegisterRequest) error
+	deregister func(context.Context, *wire.DeregisterRequest) error
+	report     func(context.Context, *wire.RegisterRequest) error
+	tokens     *messages.Published[messages.AgentTokens]
 
 	sem       semaphore
 	withdrawn atomic.Bool // no further writes are allowed
@@ -60,7 +60,7 @@ type catalogWriter struct {
 }
 
 func newCatalogWriter(cfg *Config) *catalogWriter {
-	c := &catalogWriter{register: cfg.Register, deregister: cfg.Deregister, report: cfg.Report, definitionToken: cfg.DefinitionToken, sem: newSemaphore()}
+	c := &catalogWriter{register: cfg.Register, deregister: cfg.Deregister, report: cfg.Report, tokens: cfg.Tokens, sem: newSemaphore()}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -151,8 +151,8 @@ func (c *catalogWriter) write(ctx context.Context, w *write) error {
 
 // tokenOf returns the token of a registration. It is empty for the agent's default token.
 func (c *catalogWriter) tokenOf(own string, fromConfig bool) string {
-	if own == "" && fromConfig && c.definitionToken != nil {
-		return c.definitionToken()
+	if own == "" && fromConfig {
+		return c.tokens.Load().Secret(messages.TokenForDefinitions)
 	}
 	return own
 }

@@ -92,13 +92,11 @@ type Config struct {
 	Health ask.Address[messages.Health]            // receives RegistrationsChanged and ChecksChanged; default: no receiver
 	Certs  ask.Address[messages.Certs]             // receives PrepareLeaf; default: no receiver
 
-	// Members returns the number of agents in the cluster. In large clusters, an agent
-	// compares less often. nil: the cluster is small.
-	Members func() int
+	// Pool is the LAN pool. In large clusters, an agent compares less often. nil: the cluster is small.
+	Pool *messages.Published[messages.PoolView]
 
-	// DefinitionToken returns the ACL token for definitions of configuration files that have none.
-	// Optional.
-	DefinitionToken func() string
+	// Tokens holds the ACL token for definitions of configuration files that have none. Optional.
+	Tokens *messages.Published[messages.AgentTokens]
 
 	// HidesServices reports whether ACLs may hide some services from Read. It may block. nil: they hide none.
 	HidesServices func() bool

@@ -40,9 +40,15 @@ func TestSyncAfterRejoin(t *testing.T) {
 	})
 }
 
+func poolOfSize(members int) *messages.Published[messages.PoolView] {
+	pool := new(messages.Published[messages.PoolView])
+	pool.Publish(&messages.PoolView{Members: make([]messages.Member, members)})
+	return pool
+}
+
 func TestRejoinSyncsAreSpread(t *testing.T) {
 	const members = 5000
-	a := &localActor{cfg: Config{Members: func() int { return members }}}
+	a := &localActor{cfg: Config{Pool: poolOfSize(members)}}
 	perSecond := map[time.Duration]int{}
 	for range members {
 		perSecond[a.rejoinDelay().Truncate(time.Second)]++

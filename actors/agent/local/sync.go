@@ -363,10 +363,10 @@ func (a *localActor) endSync(succeeded bool) {
 }
 
 func (a *localActor) members() int {
-	if a.cfg.Members == nil {
-		return 1
+	if pool := a.cfg.Pool.Load(); pool != nil {
+		return len(pool.Members)
 	}
-	return a.cfg.Members()
+	return 1
 }
 
 // withdraw deregisters this node and stops all further writes to the catalog.

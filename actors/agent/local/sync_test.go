@@ -405,7 +405,7 @@ func TestOutputInABigCluster(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newStage(t, func(cfg *Config) {
 					cfg.CheckUpdateInterval = 5 * time.Minute
-					cfg.Members = func() int { return 5000 }
+					cfg.Pool = poolOfSize(5000)
 				})
 				must(t, s, registerTTLCheck("", "c"))
 				s.want(t, "at the start", "node", "c")
@@ -509,7 +509,7 @@ func TestReconfigure(t *testing.T) {
 
 func TestBigClustersSyncLessOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newStage(t, func(cfg *Config) { cfg.Members = func() int { return 1000 } })
+		s := newStage(t, func(cfg *Config) { cfg.Pool = poolOfSize(1000) })
 		time.Sleep(time.Minute) // until the rechecks after the start are over
 		before := s.readCount()
 		time.Sleep(time.Hour)
