@@ -6,7 +6,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/agent/inherit"
-	"github.com/actor-consul/consul/actors/gossip"
 	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -15,8 +14,8 @@ import (
 func (b *builder) inherit() actor.Producer {
 	return inherit.New(inherit.Config{
 		Logger: b.logger(inherit.Name), Conditions: b.reporter(inherit.Name), DataDir: b.cfg.DataDir,
-		Configured: b.configuredDefaults(), Inherited: b.cfg.Inherited, Current: b.defaults, LAN: &b.lan, Advertised: gossip.Advertised,
-		Interval: b.tokenInterval, AgentToken: b.resolver.AgentSecret, Tokens: &b.tokens, Local: &b.local,
+		Configured: b.configuredDefaults(), Inherited: b.cfg.Inherited, Current: b.defaults, LAN: &b.lan,
+		Interval: b.tokenInterval, Tokens: &b.tokens, Local: &b.local,
 		Call: func(ctx context.Context, s messages.Server, method string, args wire.Request, reply any) error {
 			return b.pool.Call(ctx, b.pool.Locate(s.Datacenter, s.Addr.String()), method, args, reply)
 		},

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -51,8 +52,8 @@ func (p *ProtectedPool) load() *protection {
 	}
 	is := &protection{view: view}
 	if view != nil {
-		is.checks = slices.ContainsFunc(view.Members, checksTokens)
-		is.denies = slices.ContainsFunc(view.Members, deniesByDefault)
+		is.checks = slices.ContainsFunc(view.Members, defaults.ChecksTokens)
+		is.denies = slices.ContainsFunc(view.Members, defaults.DeniesByDefault)
 	}
 	p.last.Store(is)
 	if is.denies && (last == nil || !last.denies) {
@@ -61,11 +62,3 @@ func (p *ProtectedPool) load() *protection {
 	}
 	return is
 }
-
-// checksTokens reports whether a member is a server with access control.
-func checksTokens(m messages.Member) bool { return m.Tags["role"] == "consul" && m.Tags["acls"] == "1" }
-
-// deniesByDefault reports whether a member is a server that protects its data from clients without a token. Servers
-// get access control one after the other, and allow by default until the clients have tokens. Servers of HashiCorp's
-// Consul do not tell their default policy.
-func deniesByDefault(m messages.Member) bool { return checksTokens(m) && m.Tags[allowsTag] == "" }

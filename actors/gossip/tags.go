@@ -42,26 +42,6 @@ type Identity struct {
 	ReadReplica bool // never votes
 }
 
-// allowsTag is ours. Consul ignores it. Earlier versions set it only with acl.trial, and read it in the same way.
-const allowsTag = "acl_trial"
-
-// intentionsTag holds a server's default intention policy, for client agents that inherit it.
-const intentionsTag = "ixn"
-
-// Advertised returns the default policies that a server's tags reveal. Consul's only say whether ACLs are enabled.
-func Advertised(m messages.Member) (policies defaults.Servers) {
-	switch s, _ := m.Server(); {
-	case !checksTokens(m):
-		policies.ACL = defaults.Off
-	case !s.Consul:
-		policies.ACL = defaults.PolicyOf(deniesByDefault(m))
-	}
-	if tag := m.Tags[intentionsTag]; tag != "" {
-		policies.Intentions = defaults.PolicyOf(tag != string(defaults.Allow))
-	}
-	return policies
-}
-
 // AwaitRestoreTag is the LAN tag of a server with await_restore.
 const AwaitRestoreTag = "await_restore"
 
@@ -97,10 +77,10 @@ func ServerTags(id Identity) map[string]string {
 		tags["acls"] = "1"
 	}
 	if id.ACLAllows {
-		tags[allowsTag] = "1"
+		tags[defaults.AllowsTag] = "1"
 	}
 	if id.Intentions != defaults.Unknown {
-		tags[intentionsTag] = string(id.Intentions)
+		tags[defaults.IntentionsTag] = string(id.Intentions)
 	}
 	if id.UseTLS {
 		tags["use_tls"] = "1"

@@ -45,15 +45,13 @@ type Config struct {
 	Inherited  defaults.Inherited
 	Current    *defaults.Current // the actor publishes here
 
-	LAN        *messages.Published[messages.PoolView]
-	Advertised func(messages.Member) defaults.Servers // reads a server's tags
+	LAN *messages.Published[messages.PoolView]
 
-	// These are for servers whose tags lack a policy. Call and AgentToken run on goroutines.
-	Call       func(ctx context.Context, s messages.Server, method string, args wire.Request, reply any) error
-	Interval   func() time.Duration // between two polls
-	AgentToken func() string
-	Tokens     *messages.Published[messages.AgentTokens]
-	Local      *messages.Published[messages.LocalView]
+	// These are for servers whose tags lack a policy. Call runs on goroutines.
+	Call     func(ctx context.Context, s messages.Server, method string, args wire.Request, reply any) error
+	Interval func() time.Duration // between two polls
+	Tokens   *messages.Published[messages.AgentTokens]
+	Local    *messages.Published[messages.LocalView]
 }
 
 // New returns the producer of the actor.
@@ -165,7 +163,7 @@ func (a *inheritActor) poll(ctx actor.Context) {
 	}
 	self, cfg, running := mailbox.Self(ctx), &a.cfg, a.ctx
 	queried := false
-	for _, s := range serversOf(cfg.LAN.Load(), cfg.Advertised, nil) {
+	for _, s := range serversOf(cfg.LAN.Load(), nil) {
 		if s.tagged || s.Status != messages.MemberAlive {
 			continue
 		}
@@ -189,7 +187,7 @@ func (a *inheritActor) poll(ctx actor.Context) {
 
 // update publishes the settings that follow from the servers' policies, and saves the policies if they have changed.
 func (a *inheritActor) update(ctx actor.Context) (changed bool) {
-	servers := serversOf(a.cfg.LAN.Load(), a.cfg.Advertised, a.responses)
+	servers := serversOf(a.cfg.LAN.Load(), a.responses)
 	next := combine(a.known, servers)
 	a.cfg.Current.Publish(settingsOf(a.cfg.Configured, a.cfg.Inherited, next, len(servers) > 0))
 	if next == a.known {

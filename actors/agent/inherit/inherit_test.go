@@ -81,7 +81,7 @@ func TestDamagedFileIsAnError(t *testing.T) {
 // TestQueryWithoutAgentToken has a server that denies requests but allows intentions, and does not advertise that.
 func TestQueryWithoutAgentToken(t *testing.T) {
 	cfg := Config{
-		AgentToken: func() string { return "" }, Tokens: new(messages.Published[messages.AgentTokens]), Local: new(messages.Published[messages.LocalView]),
+		Tokens: new(messages.Published[messages.AgentTokens]), Local: new(messages.Published[messages.LocalView]),
 		Call: func(_ context.Context, _ messages.Server, _ string, args wire.Request, reply any) error {
 			if check := args.(*wire.IntentionQueryRequest); check.Token != "web-token" || check.Check.DestinationName != "web" {
 				return wire.ErrPermissionDenied

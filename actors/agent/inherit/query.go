@@ -60,7 +60,7 @@ func (c *Config) aclPolicy(ctx context.Context, s server) (defaults.Policy, erro
 // intentionPolicy reads the intention default from an intention check, which needs service:read on the destination. If the agent's
 // token lacks that, it uses a local service's token. If every token is denied, the ACL default applies.
 func (c *Config) intentionPolicy(ctx context.Context, s server, acl defaults.Policy) (defaults.Policy, error) {
-	policy, err := c.checkIntention(ctx, s, c.AgentToken(), probeName)
+	policy, err := c.checkIntention(ctx, s, c.Tokens.Load().Secret(messages.TokenForAgent, messages.TokenForRequests), probeName)
 	if local := c.Local.Load(); local != nil && !s.Consul { // Consul only returns the decision, so the destination matters
 		for id, service := range local.Services {
 			if !wire.IsDenied(err) {

@@ -15,7 +15,7 @@ type server struct {
 }
 
 // serversOf lists the servers of the agent's cluster. A failed server counts, because it may return.
-func serversOf(pool *messages.PoolView, advertised func(messages.Member) defaults.Servers, responses map[string]defaults.Servers) (all []server) {
+func serversOf(pool *messages.PoolView, responses map[string]defaults.Servers) (all []server) {
 	if pool == nil {
 		return nil
 	}
@@ -24,7 +24,7 @@ func serversOf(pool *messages.PoolView, advertised func(messages.Member) default
 		if !ok || pool.Foreign(s) || m.Status == messages.MemberLeft {
 			continue
 		}
-		tags := advertised(m)
+		tags := defaults.Advertised(m)
 		all = append(all, server{s, complete(tags, responses[s.Name]), tags.ACL != defaults.Unknown && tags.Intentions != defaults.Unknown})
 	}
 	return all
