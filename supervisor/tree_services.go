@@ -13,7 +13,6 @@ import (
 	"github.com/actor-consul/consul/actors/connect/mesh"
 	"github.com/actor-consul/consul/actors/health"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
-	"github.com/actor-consul/consul/actors/lib/actorkit/leading"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/request/operations"
@@ -114,17 +113,12 @@ func (b *builder) coordinates() actor.Producer {
 		NodeName:         b.cfg.Node.Name,
 		Datacenter:       b.cfg.Node.Datacenter,
 		LAN:              &b.lan,
+		Raft:             b.address(toRaft, coordinate.Name),
 		CoordinateConfig: b.cfg.Coordinates,
 	}
 	if !cfg.Disabled {
 		cfg.Send = func(ctx context.Context, args *wire.CoordinateUpdateRequest) error {
 			return dispatch.Do(ctx, b.access(coordinate.Name), dispatch.CoordinateUpdate, args, &struct{}{})
-		}
-	}
-	if b.cfg.Server {
-		cfg.Propose = func(ctx context.Context, all wire.Coordinates) error {
-			_, err := leading.Propose(ctx, b.address(toRaft, coordinate.Name), wire.CoordinateBatchUpdateType, all)
-			return err
 		}
 	}
 	return coordinate.New(cfg)

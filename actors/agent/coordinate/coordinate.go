@@ -26,7 +26,9 @@ import (
 	"github.com/hashicorp/serf/coordinate"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/leading"
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/request/limits"
 	"github.com/actor-consul/consul/messages"
@@ -63,9 +65,8 @@ type Config struct {
 	// Send sends the coordinate of this agent to the leader. It is called on a goroutine
 	// and may block. Optional: without it nothing is sent (disable_coordinates).
 	Send func(context.Context, *wire.CoordinateUpdateRequest) error
-	// Propose writes the coordinates of agents to the log, if this server leads. It is
-	// called on a goroutine and may block. nil on client agents.
-	Propose func(context.Context, wire.Coordinates) error
+	// Raft writes the coordinates of agents to the log, if this server leads. It is empty on client agents.
+	Raft ask.Address[messages.Raft]
 
 	messages.CoordinateConfig
 
@@ -238,13 +239,13 @@ func (a *coordinateActor) flush(ctx actor.Context) {
 		a.log.Warn("dropped coordinate updates because more arrived than can be written in one period", zap.Int("dropped", dropped))
 	}
 	a.writing = true
-	tell, base, propose := a.selfSender(ctx), a.ctx, a.cfg.Propose
+	tell, base := a.selfSender(ctx), a.ctx
 	go func() {
 		ctx, cancel := context.WithTimeout(base, sendTimeout)
 		defer cancel()
 		var err error
 		for _, chunk := range chunks {
-			if err = propose(ctx, chunk); err != nil {
+			if _, err = leading.Propose(ctx, a.cfg.Raft, wire.CoordinateBatchUpdateType, chunk); err != nil {
 				break
 			}
 		}

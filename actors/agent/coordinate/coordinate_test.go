@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/hashicorp/serf/coordinate"
 	"go.uber.org/zap"
 
@@ -58,7 +59,7 @@ func TestBatch(t *testing.T) {
 	}
 }
 
-// fixture is a coordinate actor whose Send and Propose record their calls.
+// fixture is a coordinate actor that records what it sends and writes.
 type fixture struct {
 	addr ask.Address[messages.Coordinate]
 	lan  messages.Published[messages.PoolView]
@@ -70,7 +71,7 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T, tweak func(*Config)) *fixture {
-	s := &fixture{}
+	s, sys := &fixture{}, actortest.System(t)
 	s.lan.Publish(&messages.PoolView{Local: "n", Members: make([]messages.Member, 3), Coordinate: func(string) *coordinate.Coordinate { return somewhere() }})
 	cfg := Config{
 		Logger: zap.NewNop(), NodeName: "n", Datacenter: "dc1", LAN: &s.lan,
@@ -83,17 +84,26 @@ func newFixture(t *testing.T, tweak func(*Config)) *fixture {
 			s.sent = append(s.sent, time.Now())
 			return s.err
 		},
-		Propose: func(_ context.Context, all wire.Coordinates) error {
+		Raft: actortest.NewProbeFunc(t, sys, "raft", func(ctx actor.Context) bool {
+			msg, ok := ctx.Message().(*messages.ApplyEntry)
+			if !ok {
+				return false
+			}
+			var all wire.Coordinates
+			if err := wire.Decode(msg.Entry[1:], len(msg.Entry), &all); err != nil || wire.MessageType(msg.Entry[0]) != wire.CoordinateBatchUpdateType {
+				t.Errorf("an entry of type %d: %v", msg.Entry[0], err)
+			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.written = append(s.written, fmt.Sprintf("%d %s", len(all), all[0].Node))
-			return s.err
-		},
+			msg.Settle(messages.Applied{}, s.err)
+			return true
+		}).Address[messages.Raft](sys),
 	}
 	if tweak != nil {
 		tweak(&cfg)
 	}
-	s.addr = actortest.Spawn[messages.Coordinate](t, actortest.System(t), New(cfg), Name)
+	s.addr = actortest.Spawn[messages.Coordinate](t, sys, New(cfg), Name)
 	synctest.Wait()
 	return s
 }
