@@ -20,7 +20,7 @@ func (b *builder) clusterIsEmpty() bool {
 	_, policies := view.AllACLPolicies(nil)
 	_, tokens := view.ACLTokens(nil, state.ACLTokenFilter{})
 	_, nodes := view.Nodes(nil, nil)
-	hasServices := func(n *wire.Node) bool { return n.Node != b.cfg.Node.Name && b.hasServices(n.Node) }
+	hasServices := func(n *wire.Node) bool { return n.Node != b.cfg.Node.Name && view.HasServices(n.Node) }
 	return view.KVCount()+len(sessions)+len(queries)+len(peerings) == 0 && len(entries) <= len(b.cfg.ConfigEntries) &&
 		(b.cfg.Secure != nil || // the issuer creates more
 			len(policies) <= builtInPolicies+len(b.cfg.ACL.FirstPolicies) && len(tokens) <= builtInTokens+len(b.cfg.ACL.FirstTokens)) &&

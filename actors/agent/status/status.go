@@ -22,6 +22,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/rules/peerset"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages"
@@ -54,16 +55,12 @@ type Config struct {
 	Raft      *messages.Published[messages.RaftStatus]
 	Autopilot *messages.Published[wire.AutopilotState]
 
-	// FailedNodes returns the catalog's nodes whose serfHealth check is critical. Required on a server.
-	FailedNodes func() []*wire.Node
-	// HasServices reports whether the catalog has a service other than consul on a node. Optional.
-	HasServices func(node string) bool
+	// View returns the latest state. Required on a server.
+	View func() *state.View
 	// MeshConditions returns the conditions of peerings, gateway routes and bootstrap entries. Required on a server.
 	MeshConditions func() []statusrpc.Condition
-	// Roster is nil unless the cluster is secure, which changes some remedies.
-	Roster func() enroll.Roster
-	// AwaitsRestore reports whether the cluster waits for a snapshot restore. Optional.
-	AwaitsRestore func() bool
+	// Credentials is empty unless the cluster is secure, which changes some remedies.
+	Credentials *messages.Published[enroll.Credentials]
 	// Risks lists this agent's risky settings. Optional.
 	Risks []statusrpc.Risk
 	// Errors returns this agent's recent error lines, and Settings a server's settings that must be equal on all servers.
@@ -259,23 +256,23 @@ func (a *statusActor) membersChanged(msg *messages.MembersChanged, now time.Time
 }
 
 func (a *statusActor) view(now time.Time) *view {
-	raft := a.trackLeadership(now)
+	raft, credentials := a.trackLeadership(now), a.cfg.Credentials.Load()
 	v := &view{
 		now: now, self: a.cfg.NodeName, datacenter: a.cfg.Datacenter, own: a.own(), members: a.pool().Members, failures: a.failures,
 		routes: cmp.Or(a.cfg.Routes.Load(), new(messages.Routes)), reports: a.reports, backups: a.backups,
-		result: statusrpc.Snapshot{Secure: a.cfg.Roster != nil},
+		result: statusrpc.Snapshot{Secure: credentials != nil},
 	}
 	if raft != nil {
 		v.raft = &raftView{leaderID: raft.LeaderID, peers: raft.Peers(), whyNoLeader: raft.WhyNoLeader(), lastContact: raft.LastContact()}
-		v.raft.awaitsRestore = a.cfg.AwaitsRestore != nil && a.cfg.AwaitsRestore()
-		if a.cfg.Roster != nil {
-			v.unenrolled = a.cfg.Roster().Unenrolled
+		v.raft.awaitsRestore = a.cfg.View().AwaitsRestore()
+		if credentials != nil {
+			v.unenrolled = enroll.Roster{View: a.cfg.View(), Adopted: credentials.Adopted}.Unenrolled
 		}
 	}
 	if a.reports != nil {
 		a.reports.expire(len(v.members), now)
-		v.autopilot, v.failedNodes, v.mesh = a.cfg.Autopilot.Load(), a.cfg.FailedNodes(), a.cfg.MeshConditions()
-		v.hasServices = a.cfg.HasServices
+		v.autopilot, v.failedNodes, v.mesh = a.cfg.Autopilot.Load(), failedNodes(a.cfg.View()), a.cfg.MeshConditions()
+		v.hasServices = a.cfg.View().HasServices
 	}
 	return v
 }

@@ -78,7 +78,7 @@ func newDatacenter(t *testing.T) *datacenter {
 			return true
 		})
 		a.address, _ = actortest.Parent[messages.Status](t, sys, New(Config{
-			FailedNodes: func() []*wire.Node { return nil }, MeshConditions: func() []statusrpc.Condition { return nil },
+			View: state.NewStore().View, MeshConditions: func() []statusrpc.Condition { return nil },
 			Errors:   func() []statusrpc.LoggedErrors { return *cmp.Or(a.errors.Load(), new([]statusrpc.LoggedErrors)) },
 			Settings: func() []statusrpc.Setting { return nil },
 			Logger:   zap.NewNop(), NodeName: name, Datacenter: "dc1", Server: server, Gossip: gossip.Address[messages.Gossip](sys),
