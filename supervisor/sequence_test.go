@@ -30,6 +30,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest/sequence"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/raft"
 	"github.com/actor-consul/consul/actors/server/autopilot"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
@@ -89,7 +90,7 @@ type simulation struct {
 	began time.Time
 	hosts []*machine
 	model *sequence.Model
-	conf  *wire.AutopilotConfig // nil: the defaults
+	store *state.Store // autopilot's configuration, and the servers' zones
 
 	elections       int           // how often a leader was required
 	longestElection time.Duration // the longest time until there was one
@@ -128,13 +129,16 @@ type instance struct {
 
 func newSimulation(t *testing.T, servers int, conf *wire.AutopilotConfig) *simulation {
 	sim := &simulation{
-		t: t, sys: actortest.System(t), began: time.Now(), model: sequence.NewModel(servers), conf: conf,
+		t: t, sys: actortest.System(t), began: time.Now(), model: sequence.NewModel(servers), store: state.NewStore(),
 		hosts: make([]*machine, servers), status: make([]messages.MemberStatus, servers),
 	}
 	for i := range sim.hosts {
-		h := &machine{sim: sim, n: i, id: fmt.Sprintf("id-%d", i), addr: fmt.Sprintf("10.0.0.%d:8300", i+1), dir: t.TempDir()}
+		h := &machine{sim: sim, n: i, id: fmt.Sprintf("00000000-0000-0000-0000-%012d", i), addr: fmt.Sprintf("10.0.0.%d:8300", i+1), dir: t.TempDir()}
 		sim.hosts[i] = h
 		t.Cleanup(func() { h.kill() })
+	}
+	if err := sim.store.Update(1, time.Time{}, func(tx *state.Tx) error { return sim.configure(tx, conf) }); err != nil {
+		t.Fatal(err)
 	}
 	for _, h := range sim.hosts {
 		h.start()
@@ -298,10 +302,16 @@ func (sim *simulation) write(ctx context.Context) {
 	}
 }
 
-// metaOf puts the servers into zones: the first and the fourth are in the same one.
-func (sim *simulation) metaOf(id string) map[string]string {
-	n := slices.IndexFunc(sim.hosts, func(h *machine) bool { return h.id == id })
-	return map[string]string{"zone": strconv.Itoa(n % sequenceServers)}
+// configure stores conf, unless it is nil, and puts the servers into zones: the first and the fourth are in the same one.
+func (sim *simulation) configure(tx *state.Tx, conf *wire.AutopilotConfig) (err error) {
+	if conf != nil {
+		tx.AutopilotSetConfig(conf)
+	}
+	for _, h := range sim.hosts {
+		zone := map[string]string{"zone": strconv.Itoa(h.n % sequenceServers)}
+		err = errors.Join(err, tx.EnsureRegistration(&wire.RegisterRequest{ID: h.id, Node: h.id, Address: h.addr, NodeMeta: zone}))
+	}
+	return err
 }
 
 // setMember changes the status of a server in the pool and informs the servers.
@@ -446,8 +456,7 @@ func (inst *instance) autopilotConfig() autopilot.Config {
 	return autopilot.Config{
 		Logger: zap.NewNop(), NodeID: inst.id, Datacenter: "dc1", Expect: sequenceServers,
 		Raft: inst.node, Status: inst.raft, LAN: inst.lan, State: &inst.health,
-		Settings: func() *wire.AutopilotConfig { return inst.sim.conf },
-		NodeMeta: inst.sim.metaOf,
+		View: inst.sim.store.View,
 		PeersOf: func(_ context.Context, s messages.Server) ([]messages.RaftServer, error) {
 			other, err := inst.sim.at(s.Addr.String())
 			if err != nil {

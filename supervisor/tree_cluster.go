@@ -114,22 +114,18 @@ func (b *builder) runsConsul(address string) bool {
 
 func (b *builder) autopilotActor() actor.Producer {
 	return autopilot.New(autopilot.Config{
-		Logger:     b.logger(autopilot.Name),
-		NodeID:     b.cfg.Node.ID,
-		Datacenter: b.cfg.Node.Datacenter,
-		Raft:       b.address(toRaft, autopilot.Name),
-		Status:     &b.raft,
-		LAN:        &b.lan,
-		Expect:     b.cfg.Raft.BootstrapExpect,
-		Settings: func() *wire.AutopilotConfig {
-			_, config := b.fsm.View().AutopilotConfig(nil)
-			return config
-		},
-		Stats:    b.pool.RaftStats,
-		PeersOf:  b.peersOf,
-		NodeMeta: b.nodeMeta,
-		Roster:   b.roster(),
-		State:    &b.autopilot,
+		Logger:      b.logger(autopilot.Name),
+		NodeID:      b.cfg.Node.ID,
+		Datacenter:  b.cfg.Node.Datacenter,
+		Raft:        b.address(toRaft, autopilot.Name),
+		Status:      &b.raft,
+		LAN:         &b.lan,
+		Expect:      b.cfg.Raft.BootstrapExpect,
+		View:        b.fsm.View,
+		Stats:       b.pool.RaftStats,
+		PeersOf:     b.peersOf,
+		Credentials: &b.credentials,
+		State:       &b.autopilot,
 
 		AwaitsRestore: b.invoker.AwaitsRestore,
 		Conditions:    b.reporter(autopilot.Name),
@@ -147,13 +143,6 @@ func (b *builder) peersOf(ctx context.Context, s messages.Server) ([]messages.Ra
 		peers = append(peers, messages.RaftServer{ID: r.ID, Address: r.Address, Voter: r.Voter})
 	}
 	return peers, nil
-}
-
-func (b *builder) nodeMeta(id string) map[string]string {
-	if _, node := b.fsm.View().NodeByID(nil, id); node != nil {
-		return node.Meta
-	}
-	return nil
 }
 
 func (b *builder) serverRPC() actor.Producer {

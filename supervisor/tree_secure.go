@@ -92,14 +92,6 @@ func (b *builder) revoked() func(*x509.Certificate) bool {
 	return func(cert *x509.Certificate) bool { return enroll.IsRevoked(b.fsm.View(), cert) }
 }
 
-// roster returns the source of the enrolled servers, or nil if the agent is not secure.
-func (b *builder) roster() func() enroll.Roster {
-	if b.cfg.Secure == nil {
-		return nil
-	}
-	return func() enroll.Roster { return enroll.Roster{View: b.fsm.View(), Adopted: b.credentials.Load().Adopted} }
-}
-
 // secureCredentials returns nil if the agent is not secure.
 func (b *builder) secureCredentials() *messages.Published[enroll.Credentials] {
 	if b.cfg.Secure == nil {

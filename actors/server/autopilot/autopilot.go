@@ -62,6 +62,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/leading"
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
+	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages"
@@ -250,7 +251,7 @@ func (a *autopilotActor) peersRead(ctx actor.Context, msg *peersRead) {
 	// The status is read first, so that Ready covers the settings and the roster.
 	now, status := time.Now(), a.cfg.Status.Load()
 	s := &situation{
-		self: a.cfg.NodeID, meta: a.cfg.NodeMeta, expect: a.cfg.Expect, conf: a.settings(), peers: msg.peers,
+		self: a.cfg.NodeID, meta: a.nodeMeta, expect: a.cfg.Expect, conf: a.settings(), peers: msg.peers,
 		pool: a.servers(pool, msg.peers), members: pool.Members, history: a.history, silence: status.SilenceOf, now: now,
 		noClusterID: status.ClusterID() == "",
 	}
@@ -280,17 +281,25 @@ func (a *autopilotActor) peersRead(ctx actor.Context, msg *peersRead) {
 }
 
 func (a *autopilotActor) servers(pool *messages.PoolView, peers []messages.RaftServer) poolServers {
-	if a.cfg.Roster != nil {
-		return readEnrolled(a.cfg.Roster(), pool, a.cfg.Datacenter, peers)
+	if c := a.cfg.Credentials.Load(); c != nil {
+		return readEnrolled(enroll.Roster{View: a.cfg.View(), Adopted: c.Adopted}, pool, a.cfg.Datacenter, peers)
 	}
 	return readPool(pool.Members, a.cfg.Datacenter, peers)
+}
+
+// nodeMeta is empty while the catalog does not have the node.
+func (a *autopilotActor) nodeMeta(id string) map[string]string {
+	if _, node := a.cfg.View().NodeByID(nil, id); node != nil {
+		return node.Meta
+	}
+	return nil
 }
 
 // settings returns the current configuration. A last_contact_threshold of 0 stands for
 // the default. Clients that omit the field write 0, and with 0 no server would ever be
 // healthy.
 func (a *autopilotActor) settings() wire.AutopilotConfig {
-	c := a.cfg.Settings()
+	_, c := a.cfg.View().AutopilotConfig(nil)
 	if c == nil {
 		return defaults
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -38,6 +39,7 @@ type harness struct {
 	state     messages.Published[wire.AutopilotState]
 	waiting   atomic.Int64 // polls that wait for a slow server
 
+	store       *state.Store
 	poolChanged atomic.Pointer[time.Time]
 
 	mu      sync.Mutex
@@ -45,29 +47,39 @@ type harness struct {
 	changes []string         // the changes that raft was asked for, in the format of formatChanges
 	fail    map[string]error // changes that raft refuses, and the error
 	hang    chan struct{}    // if set, raft answers changes only after it is closed
-	conf    *wire.AutopilotConfig
 	reports map[string]stats // by letter; a server without an entry is healthy
 	asked   int              // how often servers were polled
 }
 
 func newHarness(t *testing.T, set string, members []messages.Member) *harness {
-	return newSecureHarness(t, set, members, nil)
+	return startHarness(t, set, members, state.NewStore(), nil)
 }
 
-func newSecureHarness(t *testing.T, set string, members []messages.Member, roster func() enroll.Roster) *harness {
+func newSecureHarness(t *testing.T, set string, members []messages.Member, store *state.Store) *harness {
+	credentials := new(messages.Published[enroll.Credentials])
+	credentials.Publish(&enroll.Credentials{})
+	return startHarness(t, set, members, store, credentials)
+}
+
+func (s *harness) configure(conf wire.AutopilotConfig) {
+	err := s.store.Update(s.store.View().LastIndex()+1, time.Time{}, func(tx *state.Tx) error {
+		tx.AutopilotSetConfig(&conf)
+		return nil
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func startHarness(t *testing.T, set string, members []messages.Member, store *state.Store, credentials *messages.Published[enroll.Credentials]) *harness {
 	core, logs := observer.New(zap.DebugLevel)
-	s := &harness{t: t, sys: actortest.System(t), logs: logs, peers: peers(set), fail: map[string]error{}, reports: map[string]stats{}}
+	s := &harness{t: t, store: store, sys: actortest.System(t), logs: logs, peers: peers(set), fail: map[string]error{}, reports: map[string]stats{}}
 	raft := actortest.NewProbeFunc(t, s.sys, "raft", s.raft)
 	s.members(members...)
 	s.autopilot = actortest.Spawn[messages.Autopilot](t, s.sys, New(Config{
 		Logger: zap.New(core), NodeID: "aa", Datacenter: "dc1", Raft: raft.Address[messages.Raft](s.sys),
 		Status: &s.status, LAN: &s.lan, State: &s.state,
-		Settings: func() *wire.AutopilotConfig {
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			return s.conf
-		},
-		Stats: s.stats, Roster: roster,
+		View: store.View, Stats: s.stats, Credentials: credentials,
 	}), Name)
 	synctest.Wait()
 	return s
@@ -460,9 +472,7 @@ func TestSettings(t *testing.T) {
 		s := newHarness(t, "a b c", live("abcd"))
 		s.lead()
 		s.wantChanges("by default it has to be stable for 10 s", "d-")
-		s.set(func() {
-			s.conf = &wire.AutopilotConfig{ServerStabilizationTime: time.Millisecond}
-		})
+		s.configure(wire.AutopilotConfig{ServerStabilizationTime: time.Millisecond})
 		advance(checkInterval)
 		s.wantChanges("and now for a millisecond", "d")
 	})

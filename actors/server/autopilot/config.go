@@ -9,6 +9,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
+	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -31,9 +32,8 @@ type Config struct {
 	// Expect is bootstrap_expect. With fewer voters the datacenter is still forming.
 	Expect int
 
-	// Settings returns the configuration from the replicated state, or nil if there is
-	// none. Required.
-	Settings func() *wire.AutopilotConfig
+	// View returns the latest state, with the configuration and the nodes' metadata. Required.
+	View func() *state.View
 
 	// Stats asks the server at an address about itself and its log (Status.RaftStats on port 8300). It is called on goroutines
 	// and may block until ctx ends. Required.
@@ -47,12 +47,8 @@ type Config struct {
 	// AwaitsRestore reports whether the cluster waits for a snapshot restore. It is called on goroutines. Optional.
 	AwaitsRestore func() bool
 
-	// NodeMeta returns the metadata of a node by its ID, for the state, redundancy zones and
-	// upgrades. It is empty while the catalog does not have the node. Optional.
-	NodeMeta func(nodeID string) map[string]string
-
-	// Roster returns the enrolled servers of a secure cluster. nil: the cluster is not one.
-	Roster func() enroll.Roster
+	// Credentials is empty unless the cluster is secure. Only enrolled servers then count. Optional.
+	Credentials *messages.Published[enroll.Credentials]
 
 	// State is where the state is published. It is nil while this server does not lead.
 	// Required.

@@ -24,7 +24,7 @@ func playSteps(t *testing.T, set string, minQuorum uint, steps []poolStep) {
 		}
 		s, conf := newHarness(t, set, members), defaults
 		conf.MinQuorum = minQuorum
-		s.set(func() { s.conf = &conf })
+		s.configure(conf)
 		s.lead()
 		for i, step := range steps {
 			s.members(step.members...)

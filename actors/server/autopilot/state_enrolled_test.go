@@ -50,7 +50,7 @@ func TestSecureClusterHasOnlyEnrolledServers(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				s := newSecureHarness(t, tt.peers, live("abx"), func() enroll.Roster { return enroll.Roster{View: store.View()} })
+				s := newSecureHarness(t, tt.peers, live("abx"), store)
 				s.lead()
 				advance(2 * readdDelay)
 				want := peers("a b")

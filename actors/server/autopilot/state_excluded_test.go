@@ -6,7 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -63,7 +62,7 @@ func TestServerThatWaitsForItsTurnIsNotExcluded(t *testing.T) {
 func TestRosterIsUnknownBeforeTheLogIsApplied(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := state.NewStore()
-		s := newSecureHarness(t, "a", live("a"), func() enroll.Roster { return enroll.Roster{View: store.View()} })
+		s := newSecureHarness(t, "a", live("a"), store)
 		s.lead()
 		status := *s.status.Load()
 		status.Ready = false
