@@ -181,11 +181,7 @@ func (b *builder) http() actor.Producer {
 		Defaults:          b.defaults,
 		TranslateWANAddrs: cfg.TranslateWANAddrs,
 
-		LogText:    logs.AppendText,
-		LogJSON:    logs.AppendJSON,
-		ParseLevel: logs.ParseLevel,
-		Metrics:    cfg.HTTP.Metrics,
-
+		Metrics:        cfg.HTTP.Metrics,
 		ParseLogFilter: logs.ParseFilter,
 	})
 }
@@ -262,10 +258,6 @@ func (b *builder) rpc() actor.Producer {
 			Raft:      b.raftStatus(),
 			Agent:     func() map[string]string { return b.local.Load().Stats() },
 		}),
-		Format:     logs.AppendText,
-		FormatJSON: logs.AppendJSON,
-		ParseLevel: logs.ParseLevel,
-
 		ParseLogFilter: logs.ParseFilter,
 
 		HTTPMaxConnsPerClient: cfg.Settings.HTTP.MaxConnsPerClient,

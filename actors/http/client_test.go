@@ -266,7 +266,7 @@ func TestOfficialAgentClient(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if line := <-lines; line != "[INFO] line 1" {
+	if line := <-lines; line != infoPrefix+"line 1" {
 		t.Errorf("monitor: %q", line)
 	}
 }

@@ -11,7 +11,6 @@ import (
 
 	"github.com/hashicorp/go-metrics"
 	"go.uber.org/zap"
-	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
@@ -112,10 +111,6 @@ type Config struct {
 	// EnableDebug serves /debug/pprof/ even if ACLs do not deny by default.
 	EnableDebug bool
 
-	// LogText and LogJSON append a formatted log entry, without a newline. Required.
-	LogText, LogJSON func([]byte, messages.LogEntry) []byte
-	// ParseLevel parses the name of a log level. Required.
-	ParseLevel func(string) (zapcore.Level, error)
 	// ParseLogFilter compiles a filter for the log stream. Required.
 	ParseLogFilter func(context.Context, string) (messages.LogFilter, error)
 

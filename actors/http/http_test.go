@@ -287,7 +287,7 @@ func TestDrain(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stream.Body.Close()
-	if line, err := bufio.NewReader(stream.Body).ReadString('\n'); line != "[INFO] line 1\n" {
+	if line, err := bufio.NewReader(stream.Body).ReadString('\n'); line != infoPrefix+"line 1\n" {
 		t.Fatalf("the stream begins with %q, %v", line, err)
 	}
 	start("query", "GET", "/v1/kv/a?raw&index=99")

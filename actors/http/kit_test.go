@@ -2,8 +2,6 @@ package http
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -19,7 +17,6 @@ import (
 	"github.com/hashicorp/serf/coordinate"
 	"go.uber.org/goleak"
 	"go.uber.org/zap"
-	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/agent/certs"
@@ -112,17 +109,6 @@ func newTestAgent(t testing.TB) *testAgent {
 			DebugConfig: map[string]any{"SerfAdvertiseAddrLAN": "tcp://127.0.0.1:8301"},
 		},
 		Limits:  DefaultLimits(),
-		LogText: func(b []byte, e messages.LogEntry) []byte { return append(append(b, "[INFO] "...), e.Text...) },
-		LogJSON: func(b []byte, e messages.LogEntry) []byte {
-			line, _ := json.Marshal(map[string]string{"@message": e.Text})
-			return append(b, line...)
-		},
-		ParseLevel: func(name string) (zapcore.Level, error) {
-			if name == "odd" {
-				return 0, errors.New("no such level")
-			}
-			return zapcore.InfoLevel, nil
-		},
 		Metrics: fakeMetrics{},
 	}
 	return s

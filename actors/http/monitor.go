@@ -13,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/actors/lib/actorkit/msgtrace"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
@@ -32,15 +33,15 @@ func agentMonitor(r *request) (*answer, error) {
 	level := zapcore.InfoLevel
 	if name := r.param("loglevel"); name != "" {
 		var err error
-		if level, err = r.api.cfg.ParseLevel(name); err != nil {
+		if level, err = logformat.ParseLevel(name); err != nil {
 			return nil, newError(http.StatusBadRequest, "Unknown log level: "+name)
 		}
 	}
-	m := &monitor{api: r.api, level: level, format: r.api.cfg.LogText, reportStop: r.flag("reportstop")}
+	m := &monitor{api: r.api, level: level, format: logformat.AppendText, reportStop: r.flag("reportstop")}
 	if r.flag("logjson") {
-		m.format = r.api.cfg.LogJSON
+		m.format = logformat.AppendJSON
 	} else if r.flag("showactor") {
-		m.format = func(to []byte, e messages.LogEntry) []byte { return r.api.cfg.LogText(to, withPrintedActor(e)) }
+		m.format = func(to []byte, e messages.LogEntry) []byte { return logformat.AppendText(to, withPrintedActor(e)) }
 	}
 	header := http.Header{"Content-Type": {typeText}}
 	if expression := r.param("filter"); expression != "" {

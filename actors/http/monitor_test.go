@@ -76,6 +76,12 @@ func (l *fakeLogs) handle(ctx actor.Context) bool {
 	return true
 }
 
+// infoPrefix begins the line of each entry. jsonLine is the first entry in JSON.
+const (
+	infoPrefix = "0001/01/01 00:00:00 [INFO] "
+	jsonLine   = `{"@level":"info","@message":"line 1","@timestamp":"0001-01-01T00:00:00Z"}`
+)
+
 func entry(seq uint64) messages.LogEntry {
 	return messages.LogEntry{Seq: seq, Text: fmt.Sprint("line ", seq)}
 }
@@ -105,7 +111,7 @@ func TestMonitor(t *testing.T) {
 
 		first <- messages.LogUpdate{Entry: entry(3)}
 		first <- messages.LogUpdate{Entry: entry(9), Lost: 5}
-		want := []string{"[INFO] line 1", "[INFO] line 2", "[INFO] line 3", "[INFO] 5 log lines were dropped because this client reads too slowly", "[INFO] line 9"}
+		want := []string{infoPrefix + "line 1", infoPrefix + "line 2", infoPrefix + "line 3", time.Now().Format("2006/01/02 15:04:05") + " [WARN] http: 5 log lines were dropped because this client reads too slowly", infoPrefix + "line 9"}
 		for _, line := range want {
 			if got := p.next(); got != line {
 				t.Fatalf("%q, want %q", got, line)
@@ -123,7 +129,7 @@ func TestMonitor(t *testing.T) {
 		close(first)
 		synctest.Wait()
 		logs.subscriptions <- &messages.LogSubscription{ID: 2, Recent: []messages.LogEntry{entry(3), entry(9), entry(10)}, Entries: second}
-		if got := p.next(); got != "[INFO] line 10" {
+		if got := p.next(); got != infoPrefix+"line 10" {
 			t.Errorf("after the restart: %q, want line 10", got)
 		}
 
@@ -145,7 +151,7 @@ func TestMonitorJSON(t *testing.T) {
 		s.handlers["logs"] = logs.handle
 		ctx, cancel := context.WithCancel(t.Context())
 		p := startMonitor(ctx, s.api(t), "/v1/agent/monitor?logjson")
-		if got := p.next(); got != `{"@message":"line 1"}` {
+		if got := p.next(); got != jsonLine {
 			t.Errorf("%q", got)
 		}
 		cancel() // the client closes the connection
@@ -218,7 +224,7 @@ func TestMonitorOfHungLogsActor(t *testing.T) {
 			t.Errorf("got status %d and %d flushes, want the headers", p.status, p.flushs.Load())
 		}
 		(<-requests).Answer(&messages.LogSubscription{ID: 1, Recent: []messages.LogEntry{entry(1)}})
-		if got := p.next(); got != `{"@message":"line 1"}` {
+		if got := p.next(); got != jsonLine {
 			t.Errorf("got %q, want the first line", got)
 		}
 	})

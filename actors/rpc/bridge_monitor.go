@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/actors/lib/actorkit/msgtrace"
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/messages"
@@ -57,13 +58,13 @@ func (c *conn) startMonitor(h agentrpc.RequestHeader) error {
 	if err := c.readBody(&q); err != nil {
 		return err
 	}
-	level, err := c.srv.cfg.ParseLevel(strings.TrimPrefix(q.LogLevel, agentrpc.FilteredLevel))
+	level, err := logformat.ParseLevel(strings.TrimPrefix(q.LogLevel, agentrpc.FilteredLevel))
 	if err != nil {
 		return c.reply(h.Seq, errors.New(agentrpc.UnknownLogLevel+strings.ToUpper(q.LogLevel)))
 	}
-	m := &monitor{conn: c, seq: h.Seq, level: level, format: c.srv.cfg.Format}
+	m := &monitor{conn: c, seq: h.Seq, level: level, format: logformat.AppendText}
 	if q.JSON {
-		m.format = c.srv.cfg.FormatJSON
+		m.format = logformat.AppendJSON
 	}
 	return m.start(q.Filter, q.ReportStop)
 }

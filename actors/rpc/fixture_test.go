@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"net/netip"
@@ -92,12 +91,7 @@ func (s *fixture) config() Config {
 		Stats: func(context.Context) map[string]map[string]string {
 			return map[string]map[string]string{"agent": {"checks": "0"}}
 		},
-		Format: func(dst []byte, e messages.LogEntry) []byte {
-			return fmt.Appendf(dst, "2015/01/01 00:00:00 [%s] %s: %s", strings.ToUpper(e.Level.String()), e.Logger, e.Text)
-		},
-		FormatJSON: func(dst []byte, e messages.LogEntry) []byte { return fmt.Appendf(dst, `{"@message":%q}`, e.Text) },
-		ParseLevel: zapcore.ParseLevel,
-		Bound:      s.bound,
+		Bound: s.bound,
 	}
 }
 

@@ -31,7 +31,7 @@ func (s *fixture) subscription(id int, recent ...messages.LogEntry) chan message
 	return entries
 }
 
-const linePrefix = "2015/01/01 00:00:00 [INFO] serf: "
+const linePrefix = "0001/01/01 00:00:00 [INFO] serf: "
 
 func TestMonitor(t *testing.T) {
 	s := newFixture(t, nil)
@@ -61,7 +61,7 @@ func TestMonitor(t *testing.T) {
 	c.send(agentrpc.Stop, &agentrpc.StopRequest{Stop: 99})
 	c.wantHeader("")
 	entries <- messages.LogUpdate{Entry: entry(3, "3"), Lost: 2}
-	if got := c.readLogLine(seq); got != "2015/01/01 00:00:00 [WARN] agent: 2 log lines were dropped because this client reads too slowly" {
+	if got := c.readLogLine(seq); !strings.HasSuffix(got, " [WARN] agent: 2 log lines were dropped because this client reads too slowly") {
 		t.Errorf("%q", got)
 	}
 	if got := c.readLogLine(seq); got != linePrefix+"3" {
@@ -77,7 +77,7 @@ func TestMonitor(t *testing.T) {
 	s.subscription(8, entry(4, "as JSON"))
 	c.send(agentrpc.Monitor, &agentrpc.MonitorRequest{LogLevel: "debug", JSON: true})
 	c.wantHeader("")
-	if got := c.readLogLine(c.seq); got != `{"@message":"as JSON"}` {
+	if got := c.readLogLine(c.seq); got != `{"@level":"info","@message":"as JSON","@module":"serf","@timestamp":"0001-01-01T00:00:00Z"}` {
 		t.Errorf("%q", got)
 	}
 
@@ -162,7 +162,7 @@ func TestSlowReader(t *testing.T) {
 	for seen+lost < total {
 		line := c.readLogLine(c.seq)
 		var n int
-		if _, err := fmt.Sscanf(line, "2015/01/01 00:00:00 [WARN] agent: %d log line", &n); err == nil {
+		if _, err := fmt.Sscanf(line, "%s %s [WARN] agent: %d log line", new(string), new(string), &n); err == nil {
 			lost, reported = lost+n, true
 			continue
 		}

@@ -97,11 +97,6 @@ type Config struct {
 	// is called on the goroutines of connections, and may block.
 	Stats func(context.Context) map[string]map[string]string
 
-	// Format and FormatJSON append a line of the log, as text and as JSON. ParseLevel parses a
-	// log level. Required; actors/agent/logs has them.
-	Format     func([]byte, messages.LogEntry) []byte
-	FormatJSON func([]byte, messages.LogEntry) []byte
-	ParseLevel func(string) (messages.LogLevel, error)
 	// ParseLogFilter compiles a filter for the log stream. Required.
 	ParseLogFilter func(context.Context, string) (messages.LogFilter, error)
 

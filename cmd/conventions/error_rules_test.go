@@ -142,14 +142,14 @@ func textMatches(f *ast.File) (found []string) {
 // TestPanicsAreReported requires each function that recovers to use actors/lib/actorkit/panics.
 func TestPanicsAreReported(t *testing.T) {
 	exempt := map[string]string{
-		"actors/agent/logs/fields.go":    "the log cannot log its own panics; the field shows them",
-		"actors/catalog/batch.go":        "the entry is applied again, alone",
-		"actors/catalog/fsm.go":          "the catalog actor logs the stack, and the agent exits",
-		"actors/raft/fsm.go":             "the raft actor logs the stack, and the agent exits",
-		"actors/gossip/leave.go":         "memberlist reports a shutdown by a panic",
-		"actors/raft/open.go":            "the libraries report damaged files by a panic",
-		"actors/lib/rules/acl/stored.go": "the HCL library reports invalid input by a panic",
-		"cmd/consul/config/parse_hcl.go": "the HCL library reports invalid input by a panic",
+		"actors/lib/actorkit/logformat/fields.go": "the log cannot log its own panics; the field shows them",
+		"actors/catalog/batch.go":                 "the entry is applied again, alone",
+		"actors/catalog/fsm.go":                   "the catalog actor logs the stack, and the agent exits",
+		"actors/raft/fsm.go":                      "the raft actor logs the stack, and the agent exits",
+		"actors/gossip/leave.go":                  "memberlist reports a shutdown by a panic",
+		"actors/raft/open.go":                     "the libraries report damaged files by a panic",
+		"actors/lib/rules/acl/stored.go":          "the HCL library reports invalid input by a panic",
+		"cmd/consul/config/parse_hcl.go":          "the HCL library reports invalid input by a panic",
 	}
 	eachFile(t, func(path string, _ *ast.File) {
 		if strings.HasSuffix(path, "_test.go") || exempt[path] != "" {

@@ -26,6 +26,13 @@ func paged() (*zap.Logger, *page) {
 	return log, p
 }
 
+var epoch = time.Date(2026, 11, 22, 7, 31, 0, 123456789, time.UTC)
+
+// peer has its own text representation.
+type peer struct{ name string }
+
+func (p *peer) String() string { return p.name }
+
 func TestHclog(t *testing.T) {
 	var none error
 	node := &peer{"Node at 10.1.10.38:8300 [X]"}

@@ -8,6 +8,7 @@ import (
 
 	"go.uber.org/zap/zapcore"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -17,7 +18,7 @@ func ConsoleJSON(level zapcore.Level, text string) string {
 	if warning {
 		level = zapcore.WarnLevel
 	}
-	return string(AppendJSON(nil, messages.LogEntry{Time: time.Now(), Level: level, Logger: "console", Text: text}))
+	return string(logformat.AppendJSON(nil, messages.LogEntry{Time: time.Now(), Level: level, Logger: "console", Text: text}))
 }
 
 // jsonErrors turns each write into one JSON log line.

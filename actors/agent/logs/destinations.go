@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zapcore"
 	"google.golang.org/grpc/grpclog"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/actors/lib/util/spool"
 	"github.com/actor-consul/consul/messages"
@@ -213,7 +214,7 @@ const fieldBytes = 64
 // WriteEntry implements EntryWriter. It never blocks or fails.
 func (s *entryStream) WriteEntry(e *messages.LogEntry) error {
 	entry := *e
-	s.queue(len(appendMessage(nil, entry))+fieldBytes*len(entry.Fields), func() (bool, error) {
+	s.queue(len(logformat.AppendMessage(nil, entry))+fieldBytes*len(entry.Fields), func() (bool, error) {
 		err := s.to.WriteEntry(&entry)
 		return err == nil, err
 	})

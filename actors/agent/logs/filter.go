@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/messages"
 )
@@ -26,8 +27,8 @@ func ParseFilter(ctx context.Context, expression string) (messages.LogFilter, er
 		budget.start()
 		defer budget.stop()
 		clear(values)
-		for _, f := range appendStructured(nil, &e) {
-			values[f.Key] = stringOf(&f)
+		for _, f := range logformat.AppendStructured(nil, &e) {
+			values[f.Key] = logformat.StringOf(&f)
 		}
 		return filter.Match(values), filter.Err()
 	}, nil

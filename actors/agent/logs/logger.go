@@ -12,13 +12,14 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // Options configures NewLogger.
 type Options struct {
-	Level zapcore.Level // for the sinks; see ParseLevel
+	Level zapcore.Level // for the sinks; see logformat.ParseLevel
 	JSON  bool          // write JSON objects, one per line, instead of text
 	Sinks []io.Writer   // each receives every line in one call of Write; may be empty
 
@@ -121,7 +122,7 @@ func (c *Control) updateFloor() {
 // core writes entries to the sinks and to the queue.
 type core struct {
 	*Control
-	with   []zapcore.Field // as appendFrozen returns them
+	with   []zapcore.Field // as logformat.AppendFrozen returns them
 	prefix string          // for the keys of further fields, from zap.Namespace
 }
 
@@ -163,7 +164,7 @@ func (c *core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 		Time:   e.Time,
 		Level:  e.Level,
 		Logger: e.LoggerName,
-		Text:   clip(e.Message),
+		Text:   logformat.Clip(e.Message),
 		Fields: c.with,
 	}
 	if len(fields) > 0 {
@@ -184,9 +185,9 @@ func (c *core) Write(e zapcore.Entry, fields []zapcore.Field) error {
 // Sync implements zapcore.Core.
 func (c *core) Sync() error { return c.sink.sync() }
 
-// join returns the fields of the core, followed by more in the form of appendFrozen.
+// join returns the fields of the core, followed by more in the form of logformat.AppendFrozen.
 func (c *core) join(more []zapcore.Field) ([]zapcore.Field, string) {
 	all := make([]zapcore.Field, len(c.with), len(c.with)+len(more))
 	copy(all, c.with)
-	return appendFrozen(all, c.prefix, more)
+	return logformat.AppendFrozen(all, c.prefix, more)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/messages"
 )
@@ -172,14 +173,14 @@ func (a *logsActor) setLevel(name string) {
 	if name == "" {
 		return
 	}
-	level, err := ParseLevel(name)
+	level, err := logformat.ParseLevel(name)
 	if err != nil {
 		a.log.Warn("did not change the log level", zap.Error(err))
 		return
 	}
 	if was := a.cfg.Control.Level(); level != was {
 		a.cfg.Control.SetLevel(level)
-		a.log.Info("log level changed", zap.String("from", textLevel(was)), zap.String("to", textLevel(level)))
+		a.log.Info("log level changed", zap.String("from", logformat.TextLevel(was)), zap.String("to", logformat.TextLevel(level)))
 	}
 }
 

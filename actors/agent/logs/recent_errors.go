@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -30,7 +31,7 @@ func (r recentErrors) add(e messages.LogEntry) {
 		seen = statusrpc.LoggedErrors{Actor: actor, Since: e.Time}
 	}
 	e.Logger = ""
-	seen.Count, seen.Last, seen.Message = seen.Count+1, e.Time, string(appendMessage(nil, errorFirst(e)))
+	seen.Count, seen.Last, seen.Message = seen.Count+1, e.Time, string(logformat.AppendMessage(nil, errorFirst(e)))
 	r[actor] = seen
 }
 

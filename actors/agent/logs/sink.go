@@ -5,6 +5,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -47,9 +48,9 @@ func (s *sink) write(e *messages.LogEntry) error {
 // appendLine appends an entry and a line break.
 func appendLine(dst []byte, e *messages.LogEntry, json bool) []byte {
 	if json {
-		return append(AppendJSON(dst, *e), '\n')
+		return append(logformat.AppendJSON(dst, *e), '\n')
 	}
-	return append(AppendText(dst, *e), '\n')
+	return append(logformat.AppendText(dst, *e), '\n')
 }
 
 // write returns only the first of several errors in a row: a full disk must not cause

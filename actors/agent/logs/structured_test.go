@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -52,22 +51,6 @@ func TestStructuredFields(t *testing.T) {
 	} {
 		if got := fieldsOf(tt.write); got != tt.want {
 			t.Errorf("got %s, want %s", got, tt.want)
-		}
-	}
-}
-
-func TestReferenceListsTheKeys(t *testing.T) {
-	reference, err := os.ReadFile("../../../docs/reference/log.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	keys := append(logfield.Names(), alwaysStrings...)
-	for released, shared := range synonyms {
-		keys = append(keys, released, shared)
-	}
-	for _, key := range keys {
-		if !strings.Contains(string(reference), "`"+key+"`") {
-			t.Errorf("docs/reference/log.md lacks the key %s", key)
 		}
 	}
 }

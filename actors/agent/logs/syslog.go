@@ -3,6 +3,7 @@ package logs
 import (
 	"go.uber.org/zap/zapcore"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -37,7 +38,7 @@ func severity(l zapcore.Level) int {
 // adds.
 func syslogLine(e *messages.LogEntry, json bool) string {
 	if json {
-		return string(AppendJSON(nil, *e))
+		return string(logformat.AppendJSON(nil, *e))
 	}
-	return string(appendMessage(nil, *e))
+	return string(logformat.AppendMessage(nil, *e))
 }

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/supervisor"
@@ -36,7 +37,7 @@ func StartInProcess(ctx context.Context, flags *config.FlagValues, logger *zap.L
 	if err := in.configure(); err != nil {
 		return nil, err
 	}
-	level, err := logs.ParseLevel(in.rt.LogLevel)
+	level, err := logformat.ParseLevel(in.rt.LogLevel)
 	if err := errors.Join(err, rejectProcessKeys(in.rt), CheckIntroductions(in.rt)); err != nil {
 		return nil, err
 	}
@@ -97,7 +98,7 @@ type forwarder struct {
 // WriteEntry implements logs.EntryWriter.
 func (f *forwarder) WriteEntry(e *messages.LogEntry) error {
 	if !f.closed.Load() {
-		logs.Forward(f.to, e)
+		logformat.Forward(f.to, e)
 	}
 	return nil
 }

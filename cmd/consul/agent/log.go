@@ -11,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/actors/lib/util/spool"
 	"github.com/actor-consul/consul/cmd/consul/cli"
@@ -31,7 +32,7 @@ type agentLog struct {
 
 // openLog creates the root logger, which writes to standard output, to log_file and to syslog.
 func openLog(rt *config.Runtime, console *cli.Console, warnings []config.Warning) (*agentLog, error) {
-	level, err := logs.ParseLevel(rt.LogLevel)
+	level, err := logformat.ParseLevel(rt.LogLevel)
 	if err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/actor-consul/consul/actors/agent/logs"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
 	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/cmd/consul/agent"
@@ -118,7 +119,7 @@ func (c *connectProxyCommand) Run(args []string) int {
 	if err := c.check(); err != nil {
 		return c.Failed("%s", err)
 	}
-	level, err := logs.ParseLevel(c.level)
+	level, err := logformat.ParseLevel(c.level)
 	if err != nil {
 		return c.Failed("%s", err)
 	}

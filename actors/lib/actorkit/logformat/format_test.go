@@ -1,4 +1,4 @@
-package logs
+package logformat
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package logs
+package logformat
 
 import (
 	"encoding/json"
@@ -23,11 +23,11 @@ var synonyms = map[string]string{
 // alwaysStrings lists the keys that hold different types in different lines, some of them written by libraries.
 var alwaysStrings = []string{"first", "from", "id", "limit", "panic", "reason", "to", "type", "version"}
 
-// appendStructured appends an entry's fields as programs see them: each key appears once, with its last value, and has one type.
-func appendStructured(dst []zap.Field, e *messages.LogEntry) []zap.Field {
+// AppendStructured appends an entry's fields as programs see them: each key appears once, with its last value, and has one type.
+func AppendStructured(dst []zap.Field, e *messages.LogEntry) []zap.Field {
 	fields := e.Fields
 	if e.Logger == "serf" || e.Logger == "memberlist" { // only here, so that a line costs no parsing unless a program reads it
-		fields, _ = appendFrozen(slices.Clip(fields), "", gossipFields(e.Text))
+		fields, _ = AppendFrozen(slices.Clip(fields), "", gossipFields(e.Text))
 	}
 	index := func(key string) int { return slices.IndexFunc(dst, func(f zap.Field) bool { return f.Key == key }) }
 	for _, f := range fields {
@@ -36,7 +36,7 @@ func appendStructured(dst []zap.Field, e *messages.LogEntry) []zap.Field {
 		}
 		f = logfield.Printed(f) // without its prefix, a field also cannot replace @level or @message
 		if f.Type != zapcore.StringType && slices.Contains(alwaysStrings, f.Key) {
-			f = zap.String(f.Key, stringOf(&f))
+			f = zap.String(f.Key, StringOf(&f))
 		}
 		if i := index(f.Key); i >= 0 {
 			dst[i] = f
@@ -67,8 +67,8 @@ func synonym(f *zap.Field) string {
 	return "" // such as a log index
 }
 
-// stringOf returns a frozen field's value, without quotes.
-func stringOf(f *zap.Field) string {
+// StringOf returns a frozen field's value, without quotes.
+func StringOf(f *zap.Field) string {
 	switch f.Type {
 	case zapcore.StringType:
 		return f.String
@@ -85,13 +85,13 @@ func Forward(to *zap.Logger, e *messages.LogEntry) {
 	if checked == nil {
 		return
 	}
-	fields := appendStructured(nil, e)
+	fields := AppendStructured(nil, e)
 	for i, f := range fields {
 		var list []string
 		if f.Type != zapcore.ReflectType {
 			continue
 		}
-		if err := json.Unmarshal([]byte(stringOf(&f)), &list); err == nil {
+		if err := json.Unmarshal([]byte(StringOf(&f)), &list); err == nil {
 			fields[i] = zap.Strings(f.Key, list)
 		}
 	}

@@ -1,4 +1,4 @@
-package logs
+package logformat
 
 import (
 	"encoding/json"
@@ -42,10 +42,10 @@ func TestFreeze(t *testing.T) {
 		{name: "wrapped_error", fields: []zapcore.Field{zap.Error(fmt.Errorf("a: %w", errors.New("b")))}, want: ` error="a: b"`},
 		{name: "nil_stringer", fields: []zapcore.Field{zap.Stringer("s", none)}, want: " s=<nil>"},
 		{name: "no_stringer", fields: []zapcore.Field{zap.Stringer("s", nil)}, want: " s=<nil>"},
-		{name: "error_panics", fields: []zapcore.Field{zap.NamedError("e", faulty{})}, want: ` e="logs.faulty panicked: no error"`},
-		{name: "stringer_panics", fields: []zapcore.Field{zap.Stringer("s", faulty{})}, want: ` s="logs.faulty panicked: no string"`},
-		{name: "object_panics", fields: []zapcore.Field{zap.Object("o", faulty{})}, want: ` o="logs.faulty panicked: no object"`},
-		{name: "inline_panics", fields: []zapcore.Field{zap.Inline(faulty{})}, want: ` object="logs.faulty panicked: no object"`},
+		{name: "error_panics", fields: []zapcore.Field{zap.NamedError("e", faulty{})}, want: ` e="logformat.faulty panicked: no error"`},
+		{name: "stringer_panics", fields: []zapcore.Field{zap.Stringer("s", faulty{})}, want: ` s="logformat.faulty panicked: no string"`},
+		{name: "object_panics", fields: []zapcore.Field{zap.Object("o", faulty{})}, want: ` o="logformat.faulty panicked: no object"`},
+		{name: "inline_panics", fields: []zapcore.Field{zap.Inline(faulty{})}, want: ` object="logformat.faulty panicked: no object"`},
 		{name: "no_json", fields: []zapcore.Field{zap.Reflect("j", []any{faulty{}})}, want: ` j="[]interface {}"`},
 		{name: "channel", fields: []zapcore.Field{zap.Any("c", (chan int)(nil))}, want: " c=\"chan int\""},
 		{name: "numbers_under_another_name", fields: []zapcore.Field{zap.Any("i", level(-1)), zap.Any("u", size(1)), zap.Any("b", flag(true)), zap.Any("f", ratio(0.5))}, want: " i=-1 u=1 b=true f=0.5"},
@@ -53,7 +53,7 @@ func TestFreeze(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			own, _ := appendFrozen(nil, "", tt.fields)
+			own, _ := AppendFrozen(nil, "", tt.fields)
 			e := entry(zapcore.InfoLevel, "", "")
 			e.Fields = own
 			if _, got, _ := strings.Cut(string(AppendText(nil, e)), "[INFO] "); got != tt.want {
@@ -80,7 +80,7 @@ func TestFrozenFieldsDoNotChange(t *testing.T) {
 		zap.Stringer("stringer", p), zap.Object("object", p), zap.Strings("list", list),
 		zap.ByteString("bytes", raw), zap.Binary("binary", bin), zap.Any("map", m),
 	}
-	own, _ := appendFrozen(nil, "", fields)
+	own, _ := AppendFrozen(nil, "", fields)
 	before := string(AppendText(nil, entry(zapcore.InfoLevel, "", "", own...)))
 
 	p.name, list[0], bin[0], m["k"] = "after", "after", 1, "after"
@@ -102,8 +102,8 @@ func TestClip(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := clip(tt.in); got != tt.want {
-				t.Errorf("clip gave %d bytes ending in %q, want %d", len(got), got[max(0, len(got)-30):], len(tt.want))
+			if got := Clip(tt.in); got != tt.want {
+				t.Errorf("Clip gave %d bytes ending in %q, want %d", len(got), got[max(0, len(got)-30):], len(tt.want))
 			}
 		})
 	}
@@ -111,7 +111,7 @@ func TestClip(t *testing.T) {
 
 func TestLongFieldsAreClipped(t *testing.T) {
 	long := strings.Repeat("x", 2*maxText)
-	own, _ := appendFrozen(nil, "", []zapcore.Field{
+	own, _ := AppendFrozen(nil, "", []zapcore.Field{
 		zap.String("s", long), zap.Error(errors.New(long)), zap.Strings("l", []string{long}), zap.ByteString("b", []byte(long)),
 	})
 	for _, f := range own {

@@ -1,4 +1,4 @@
-package logs
+package logformat
 
 import (
 	"fmt"
@@ -27,8 +27,8 @@ func ParseLevel(name string) (zapcore.Level, error) {
 	return zapcore.InvalidLevel, fmt.Errorf("unknown log level %.32q; use trace, debug, info, warn or err", name)
 }
 
-// textLevel returns the name of a level for log lines in text format.
-func textLevel(l zapcore.Level) string {
+// TextLevel returns the name of a level for log lines in text format.
+func TextLevel(l zapcore.Level) string {
 	switch {
 	case l < zapcore.DebugLevel:
 		return "TRACE"

@@ -1,4 +1,4 @@
-package logs
+package logformat
 
 import (
 	"bytes"
@@ -19,14 +19,14 @@ import (
 // fits. Longer text is not meant to be read.
 const maxText = 16 << 10
 
-// appendFrozen appends fields to dst in a form that cannot change later: numbers,
+// AppendFrozen appends fields to dst in a form that cannot change later: numbers,
 // times, texts, and JSON for structured values. The actor keeps entries, but zap's
 // own fields may hold pointers to values that the code which logged them goes on
 // changing.
 //
-// zap.Namespace becomes a prefix, with a dot, for the keys that follow. appendFrozen
+// zap.Namespace becomes a prefix, with a dot, for the keys that follow. AppendFrozen
 // returns the prefix that is in force at the end.
-func appendFrozen(dst []zapcore.Field, prefix string, fields []zapcore.Field) ([]zapcore.Field, string) {
+func AppendFrozen(dst []zapcore.Field, prefix string, fields []zapcore.Field) ([]zapcore.Field, string) {
 	for _, f := range fields {
 		switch f.Type {
 		case zapcore.SkipType:
@@ -35,7 +35,7 @@ func appendFrozen(dst []zapcore.Field, prefix string, fields []zapcore.Field) ([
 			prefix += f.Key + "."
 			continue
 		case zapcore.InlineMarshalerType:
-			dst, _ = appendFrozen(dst, prefix, inlined(f))
+			dst, _ = AppendFrozen(dst, prefix, inlined(f))
 			continue
 		}
 		f = freeze(f)
@@ -75,15 +75,15 @@ func freeze(f zapcore.Field) (out zapcore.Field) {
 	}()
 	switch f.Type {
 	case zapcore.StringType:
-		return zap.String(f.Key, clip(f.String))
+		return zap.String(f.Key, Clip(f.String))
 	case zapcore.ErrorType:
-		return zap.String(f.Key, clip(f.Interface.(error).Error()))
+		return zap.String(f.Key, Clip(f.Interface.(error).Error()))
 	case zapcore.StringerType:
-		return zap.String(f.Key, clip(f.Interface.(fmt.Stringer).String()))
+		return zap.String(f.Key, Clip(f.Interface.(fmt.Stringer).String()))
 	case zapcore.ByteStringType:
-		return zap.String(f.Key, clip(string(f.Interface.([]byte))))
+		return zap.String(f.Key, Clip(string(f.Interface.([]byte))))
 	case zapcore.BinaryType:
-		return zap.String(f.Key, clip(base64.StdEncoding.EncodeToString(f.Interface.([]byte))))
+		return zap.String(f.Key, Clip(base64.StdEncoding.EncodeToString(f.Interface.([]byte))))
 	case zapcore.Complex128Type:
 		return zap.String(f.Key, strconv.FormatComplex(f.Interface.(complex128), 'g', -1, 128))
 	case zapcore.Complex64Type:
@@ -99,7 +99,7 @@ func panicked(v, reason any) string {
 	if r := reflect.ValueOf(v); !r.IsValid() || r.Kind() == reflect.Pointer && r.IsNil() {
 		return "<nil>"
 	}
-	return clip(fmt.Sprintf("%T panicked: %v", v, reason))
+	return Clip(fmt.Sprintf("%T panicked: %v", v, reason))
 }
 
 // reflected handles values for which zap has no field type. Named numbers and
@@ -110,7 +110,7 @@ func reflected(f zapcore.Field) zapcore.Field {
 	case reflect.Invalid:
 		return zap.String(f.Key, "<nil>")
 	case reflect.String:
-		return zap.String(f.Key, clip(v.String()))
+		return zap.String(f.Key, Clip(v.String()))
 	case reflect.Bool:
 		return zap.Bool(f.Key, v.Bool())
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
@@ -134,7 +134,7 @@ func encoded(f zapcore.Field) zapcore.Field {
 	})
 	buf, err := enc.EncodeEntry(zapcore.Entry{}, []zapcore.Field{f})
 	if err != nil {
-		return zap.String(key, clip(fmt.Sprintf("%T: %v", f.Interface, err)))
+		return zap.String(key, Clip(fmt.Sprintf("%T: %v", f.Interface, err)))
 	}
 	defer buf.Free()
 	val, found := bytes.CutPrefix(buf.Bytes(), []byte(`{"":`))
@@ -143,7 +143,7 @@ func encoded(f zapcore.Field) zapcore.Field {
 	}
 	val = val[:len(val)-1]
 	if len(val) > maxText || !json.Valid(val) {
-		return zap.String(key, clip(string(val)))
+		return zap.String(key, Clip(string(val)))
 	}
 	return zap.Reflect(key, json.RawMessage(bytes.Clone(val)))
 }
@@ -164,8 +164,8 @@ func inlined(f zapcore.Field) (fields []zapcore.Field) {
 	return fields
 }
 
-// clip cuts s to maxText bytes and appends how many bytes are missing.
-func clip(s string) string {
+// Clip cuts s to maxText bytes and appends how many bytes are missing.
+func Clip(s string) string {
 	if len(s) <= maxText {
 		return s
 	}

@@ -1,4 +1,5 @@
-package logs
+// Package logformat turns log entries into lines of text or JSON, for the log's destinations and for the listeners that stream it.
+package logformat
 
 import (
 	"encoding/json"
@@ -22,12 +23,12 @@ import (
 func AppendText(dst []byte, e messages.LogEntry) []byte {
 	dst = e.Time.AppendFormat(dst, "2006/01/02 15:04:05")
 	dst = append(dst, " ["...)
-	dst = append(dst, textLevel(e.Level)...)
-	return appendMessage(append(dst, "] "...), e)
+	dst = append(dst, TextLevel(e.Level)...)
+	return AppendMessage(append(dst, "] "...), e)
 }
 
-// appendMessage appends what follows the level in a line of text.
-func appendMessage(dst []byte, e messages.LogEntry) []byte {
+// AppendMessage appends what follows the level in a line of text.
+func AppendMessage(dst []byte, e messages.LogEntry) []byte {
 	if e.Logger != "" {
 		dst = appendPrintable(dst, e.Logger)
 		dst = append(dst, ": "...)
@@ -64,7 +65,7 @@ func AppendJSON(dst []byte, e messages.LogEntry) []byte {
 	dst = e.Time.AppendFormat(dst, time.RFC3339Nano)
 	dst = append(dst, '"')
 	var buffer [12]zapcore.Field
-	for _, f := range appendStructured(buffer[:0], &e) {
+	for _, f := range AppendStructured(buffer[:0], &e) {
 		dst = append(dst, ',')
 		dst = appendJSONString(dst, f.Key)
 		dst = append(dst, ':')
