@@ -16,7 +16,6 @@ import (
 	"github.com/actor-consul/consul/actors/http"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
-	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/rpc"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -236,7 +235,7 @@ func (b *builder) rpc() actor.Producer {
 		Server:     cfg.Server,
 		Datacenter: cfg.Node.Datacenter,
 		Invoker:    b.invoker,
-		Caller:     func() acl.Caller { return b.callerFor(messages.TokenForRequests) },
+		Tokens:     &b.tokens,
 		LAN:        b.address(toLAN, rpc.Name),
 		WAN:        b.address(toWAN, rpc.Name),
 		Leave:      b.address(toLeave, rpc.Name),

@@ -4,15 +4,13 @@ import (
 	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
 
 // caller returns the identity whose rights apply to all clients of this port.
 func (c *Config) caller() acl.Caller {
-	if c.Caller == nil {
-		return acl.Agent(Name)
-	}
-	return c.Caller()
+	return acl.Token(c.Tokens.Load().Secret(messages.TokenForRequests))
 }
 
 // readableMembers removes the members that the clients of this port may not read, as the HTTP API does.

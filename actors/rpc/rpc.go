@@ -35,7 +35,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/msgtrace"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/memory"
-	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -75,9 +74,8 @@ type Config struct {
 	// Memory is the budget for large responses. nil: they have no limit.
 	Memory *memory.Budget
 
-	// Caller returns the caller of all commands: the protocol has no tokens. Default: the agent
-	// itself.
-	Caller func() acl.Caller
+	// Tokens holds the default token, which applies to all commands: the protocol has no tokens. Optional.
+	Tokens *messages.Published[messages.AgentTokens]
 
 	NodeName   string // required
 	Server     bool   // this agent is a server
