@@ -146,6 +146,11 @@ func (k *kubeconfig) open(ctx context.Context, dir string) (*cluster, error) {
 		}
 	}
 	if user.Exec != nil {
+		if command := user.Exec.Command; filepath.Base(command) != command && !filepath.IsAbs(command) { // a bare name is found in PATH
+			if user.Exec.Command, err = filepath.Abs(filepath.Join(dir, command)); err != nil {
+				return nil, err
+			}
+		}
 		if err := user.Exec.run(ctx, user); err != nil {
 			return nil, err
 		}
