@@ -40,6 +40,7 @@ var errorTextReaders = map[string]string{
 	"actors/lib/request/dispatch/blocked.go":             "a detail that API clients would mistake for their own error",
 	"actors/lib/request/endpoint/catalog_permissions.go": "the ID in an ErrIDTaken",
 	"actors/lib/mesh/proxy/refusal.go":                   "the first line",
+	"cmd/consul/cloud/discover/azure_login.go":           "a response that azidentity quotes",
 }
 
 // TestErrorsAreNotMatchedAsText keeps decisions independent of the names that errors quote.

@@ -188,7 +188,7 @@ func LoadSnapshotAgent(paths []string) (*SnapshotAgent, []Warning, error) {
 }
 
 // noRoles says what to do without the roles of Amazon.
-const noRoles = "%s.%s has no effect: the snapshot agent cannot assume roles; set access keys, or a credential_process in the shared credentials file"
+const noRoles = "%s.%s has no effect: the snapshot agent assumes only the role of an AWS profile; set role_arn and source_profile in the shared config file"
 
 // checkSnapshotAgent reports values that the snapshot agent does not act upon. Another storage is a mistake and not a warning:
 // the archives would not be where the operator looks for them.

@@ -62,7 +62,7 @@ func TestLoadSnapshotAgent(t *testing.T) {
 		},
 		"role": {
 			map[string]string{"a.hcl": "snapshot_agent {\n  aws_storage { role_arn = \"r\" }\n}"}, defaults,
-			"a.hcl:2: snapshot_agent.aws_storage.role_arn has no effect: the snapshot agent cannot assume roles; set access keys, or a credential_process in the shared credentials file",
+			"a.hcl:2: snapshot_agent.aws_storage.role_arn has no effect: the snapshot agent assumes only the role of an AWS profile; set role_arn and source_profile in the shared config file",
 		},
 	}
 	for name, tt := range tests {

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,13 +10,35 @@ import (
 	"strings"
 	"time"
 
+	awsxml "github.com/aws/aws-sdk-go-v2/aws/protocol/xml"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+
 	"github.com/actor-consul/consul/actors/lib/rules/authmethod"
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/messages/secret"
 )
 
-// awsRetryAfter is the time between two attempts to reach AWS.
-const awsRetryAfter = 500 * time.Millisecond
+// awsRetryer decides which of AWS's errors are retried, and after what delay. The delays are short, because a login has little time.
+var awsRetryer = retry.NewStandard(func(o *retry.StandardOptions) { o.BaseDelay, o.MaxBackoff = 500*time.Millisecond, time.Second })
+
+// awsError is an error response, with the methods that awsRetryer looks for.
+type awsError struct {
+	url    string
+	status int
+	body   []byte
+}
+
+func (e *awsError) Error() string {
+	return fmt.Sprintf("%s received error code %d: %.300s", secret.URL(e.url), e.status, e.body)
+}
+
+func (e *awsError) HTTPStatusCode() int { return e.status }
+
+func (e *awsError) ErrorCode() string {
+	failure, _ := awsxml.GetErrorResponseComponents(bytes.NewReader(e.body), false) // other formats have no code
+	return failure.Code
+}
 
 // askAWS sends a login's signed requests to AWS, and returns the signer's identity.
 func askAWS(ctx context.Context, c *authmethod.AWS, token string) (*authmethod.Identity, error) {
@@ -39,22 +62,21 @@ func askAWS(ctx context.Context, c *authmethod.AWS, token string) (*authmethod.I
 // sendSigned sends a request that a client has signed, and returns the response body. It retries after network errors, server errors and
 // throttling.
 func sendSigned(ctx context.Context, r *authmethod.AWSRequest, retries int) ([]byte, error) {
-	for {
-		text, again, err := sendOnce(ctx, r)
-		if !again || retries == 0 {
+	for attempt := 1; ; attempt++ {
+		text, err := sendOnce(ctx, r)
+		if err == nil || attempt > retries || !awsRetryer.IsErrorRetryable(err) {
 			return text, err
 		}
-		retries--
-		if !wallclock.Pause(ctx, awsRetryAfter) {
-			return nil, errors.Join(err, context.Cause(ctx))
+		if delay, delayErr := awsRetryer.RetryDelay(attempt, err); delayErr != nil || !wallclock.Pause(ctx, delay) {
+			return nil, errors.Join(err, delayErr, context.Cause(ctx))
 		}
 	}
 }
 
-func sendOnce(ctx context.Context, r *authmethod.AWSRequest) (text []byte, again bool, err error) {
+func sendOnce(ctx context.Context, r *authmethod.AWSRequest) (text []byte, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL, strings.NewReader(r.Body))
 	if err != nil {
-		return nil, false, secret.URLError(err)
+		return nil, secret.URLError(err)
 	}
 	req.Host = r.Host
 	for name, values := range r.Headers {
@@ -68,21 +90,20 @@ func sendOnce(ctx context.Context, r *authmethod.AWSRequest) (text []byte, again
 	}
 	resp, err := client.Do(req)
 	if err != nil {
-		return nil, true, fmt.Errorf("error making request: %w", secret.URLError(err))
+		return nil, fmt.Errorf("error making request: %w", &smithyhttp.RequestSendError{Err: secret.URLError(err)})
 	}
 	defer resp.Body.Close()
 	text, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1))
 	kind, _, _ := strings.Cut(resp.Header.Get("Content-Type"), ";")
 	switch {
 	case err != nil:
-		return nil, true, fmt.Errorf("the response from %s is incomplete: %w", secret.URL(r.URL), err)
+		return nil, fmt.Errorf("the response from %s is incomplete: %w", secret.URL(r.URL), &smithyhttp.RequestSendError{Err: err})
 	case len(text) > maxAnswer:
-		return nil, false, fmt.Errorf("the response from %s is too large: the limit is %d bytes", secret.URL(r.URL), maxAnswer)
+		return nil, fmt.Errorf("the response from %s is too large: the limit is %d bytes", secret.URL(r.URL), maxAnswer)
 	case resp.StatusCode != http.StatusOK:
-		return nil, resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusTooManyRequests,
-			fmt.Errorf("%s received error code %d: %.300s", secret.URL(r.URL), resp.StatusCode, text)
+		return nil, &awsError{r.URL, resp.StatusCode, text}
 	case kind != "text/xml":
-		return nil, false, fmt.Errorf("the response from %s is not XML: got %q", secret.URL(r.URL), kind)
+		return nil, fmt.Errorf("the response from %s is not XML: got %q", secret.URL(r.URL), kind)
 	}
-	return text, false, nil
+	return text, nil
 }

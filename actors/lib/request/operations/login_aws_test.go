@@ -32,6 +32,18 @@ func TestSignedRequests(t *testing.T) {
 		{"failure, then answer", func(w http.ResponseWriter, _ *http.Request, n int64) {
 			xml(w, map[bool]int{true: 500, false: 200}[n == 1], "ok")
 		}, 1, "ok", 2},
+		{"throttled, then answer", func(w http.ResponseWriter, _ *http.Request, n int64) {
+			if n < 3 {
+				xml(w, 400, "<ErrorResponse><Error><Type>Sender</Type><Code>Throttling</Code><Message>Rate exceeded</Message></Error></ErrorResponse>")
+				return
+			}
+			xml(w, 200, "ok")
+		}, 3, "ok", 3},
+		{"invalid request", func(w http.ResponseWriter, _ *http.Request, _ int64) {
+			xml(w, 400, "<ErrorResponse><Error><Code>InvalidAction</Code></Error></ErrorResponse>")
+		}, 3, "InvalidAction", 1},
+		{"too many requests", func(w http.ResponseWriter, _ *http.Request, _ int64) { xml(w, 429, "slow down") }, 2, "error code 429", 3},
+		{"closed connection", func(http.ResponseWriter, *http.Request, int64) { panic(http.ErrAbortHandler) }, 2, "error making request", 3},
 		{"failure without retries", func(w http.ResponseWriter, _ *http.Request, _ int64) { xml(w, 503, "busy") }, 0, "received error code 503: busy", 1},
 		{"refusal", func(w http.ResponseWriter, _ *http.Request, _ int64) { xml(w, 403, "SignatureDoesNotMatch") }, 3, "received error code 403: SignatureDoesNotMatch", 1},
 		{"redirect", func(w http.ResponseWriter, r *http.Request, _ int64) {

@@ -1,90 +1,191 @@
 package aws
 
 import (
+	"cmp"
+	"crypto/sha1"
 	"fmt"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"time"
 )
+
+// TestMain keeps the tests away from AWS and metadata services: a request to any address but loopback goes to a proxy, and fails them.
+func TestMain(m *testing.M) {
+	proxy := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		log.Fatalf("a test tried to connect to %s, which is not a mock", r.Host)
+	}))
+	defer proxy.Close()
+	for key, value := range map[string]string{"HTTP_PROXY": proxy.URL, "HTTPS_PROXY": proxy.URL, "NO_PROXY": "localhost"} {
+		os.Setenv(key, value)
+		os.Setenv(strings.ToLower(key), value)
+	}
+	m.Run()
+}
+
+// mockAWS serves the metadata of an instance and a container, and STS. An assumed role's key names the source of its credentials.
+func mockAWS(w http.ResponseWriter, r *http.Request) {
+	switch action := r.FormValue("Action"); {
+	case r.FormValue("RoleArn") == "denied":
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprint(w, "<ErrorResponse><Error><Code>AccessDenied</Code><Message>no\nhush</Message></Error></ErrorResponse>")
+	case action != "":
+		_, signer, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
+		signer, _, _ = strings.Cut(signer, "/")
+		fmt.Fprintf(w, `<%[1]sResponse><%[1]sResult><Credentials><AccessKeyId>%[2]s as %[3]s</AccessKeyId><SecretAccessKey>s</SecretAccessKey>
+			<SessionToken>t</SessionToken><Expiration>2099-01-01T00:00:00Z</Expiration></Credentials></%[1]sResult></%[1]sResponse>`,
+			action, signer+r.FormValue("WebIdentityToken"), r.FormValue("RoleArn"))
+	case r.URL.Path == "/federation/credentials":
+		fmt.Fprintf(w, `{"roleCredentials":{"accessKeyId":"sso as %s","secretAccessKey":"s","sessionToken":"t","expiration":4070908800000}}`,
+			r.FormValue("role_name"))
+	case strings.HasSuffix(r.URL.Path, "/machine") || r.URL.Path == "/container":
+		fmt.Fprintf(w, `{"Code":"Success","AccessKeyId":%q,"SecretAccessKey":"s","Expiration":"2099-01-01T00:00:00Z"}`, path.Base(r.URL.Path))
+	default:
+		w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "60")
+		fmt.Fprint(w, "machine")
+	}
+}
+
+// setUp replaces the developer's AWS settings, and points the metadata service and all other services at a mock. variables are
+// KEY=VALUE pairs, in which MOCK stands for the mock's URL, and TOKEN for a file with a web identity token.
+func setUp(t *testing.T, mock http.HandlerFunc, variables, credentialsFile string) {
+	t.Helper()
+	server := httptest.NewServer(mock)
+	t.Cleanup(server.Close)
+	for _, variable := range os.Environ() {
+		if key, _, _ := strings.Cut(variable, "="); strings.HasPrefix(key, "AWS_") {
+			t.Setenv(key, "")
+		}
+	}
+	home := t.TempDir()
+	for name, text := range map[string]string{
+		"token": "pod", ".aws/credentials": credentialsFile,
+		fmt.Sprintf(".aws/sso/cache/%x.json", sha1.Sum([]byte("start"))): `{"accessToken":"t","expiresAt":"2099-01-01T00:00:00Z"}`,
+	} {
+		file := filepath.Join(home, name)
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("HOME", home)
+	t.Setenv("USERPROFILE", home)
+	for variable := range strings.FieldsSeq("AWS_EC2_METADATA_SERVICE_ENDPOINT=MOCK AWS_ENDPOINT_URL_STS=MOCK AWS_ENDPOINT_URL_SSO=MOCK " + variables) {
+		key, value, _ := strings.Cut(variable, "=")
+		t.Setenv(key, strings.NewReplacer("MOCK", server.URL, "TOKEN", filepath.Join(home, "token"), "HOME", home).Replace(value))
+	}
+}
 
 // TestKeysNeverChangeIdentity checks that the machine's role is used only if nothing names another identity.
 func TestKeysNeverChangeIdentity(t *testing.T) {
-	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, "/role") {
-			fmt.Fprint(w, `{"Code":"Success","AccessKeyId":"machine","SecretAccessKey":"s","Expiration":"2099-01-01T00:00:00Z"}`)
-		} else {
-			fmt.Fprint(w, "role")
-		}
-	}))
-	defer metadata.Close()
+	const (
+		pod = "AWS_WEB_IDENTITY_TOKEN_FILE=TOKEN AWS_ROLE_ARN=web "
+		sso = "sso_start_url = start\nsso_region = r\nsso_account_id = 1\nsso_role_name = r\n"
+	)
 	const keys = "aws_access_key_id = file\naws_secret_access_key = s\n"
 	for name, tt := range map[string]struct {
 		env, file string
 		key, err  string
 	}{
-		"no metadata":                {env: "AWS_EC2_METADATA_DISABLED=true", err: "AWS_EC2_METADATA_DISABLED is set"},
-		"container without metadata": {env: "AWS_EC2_METADATA_DISABLED=true AWS_CONTAINER_CREDENTIALS_FULL_URI=" + metadata.URL + "/role", key: "machine"},
+		"no metadata":                {env: "AWS_EC2_METADATA_DISABLED=true", err: "AWS_EC2_METADATA_DISABLED"},
+		"container without metadata": {env: "AWS_EC2_METADATA_DISABLED=true AWS_CONTAINER_CREDENTIALS_FULL_URI=MOCK/container", key: "container"},
+		"failing container":          {env: "AWS_CONTAINER_CREDENTIALS_FULL_URI=MOCK/other", err: "failed to load credentials"},
+		"pod":                        {env: pod, key: "pod as web"},
+		"failing pod":                {env: pod + "AWS_ROLE_ARN=denied", err: "AccessDenied: no"},
+		"keys in a pod":              {env: pod, file: "[default]\n" + keys, key: "file"},
+		"role in a pod":              {env: pod, file: "[b]\n" + keys + "[default]\nrole_arn = r\nsource_profile = b\n", key: "file as r"},
+		"region in a pod":            {env: pod + "AWS_PROFILE=p", file: "[p]\nregion = x\n", key: "pod as web"},
+		"denied role":                {file: "[default]\nrole_arn = denied\ncredential_source = Ec2InstanceMetadata\n", err: "AccessDenied: no"},
+		"misspelt source":            {file: "[default]\nrole_arn = r\nsource_profile = b\n", err: "failed to load assume role r"},
+		"misspelt older variable":    {env: "AWS_DEFAULT_PROFILE=q", err: `no profile "q"`},
+		"source prints a secret":     {file: "[b]\ncredential_process = echo hush\n[default]\nrole_arn = r\nsource_profile = b\n", err: "not of the form"},
+		"SSO":                        {file: "[default]\n" + sso, key: "sso as r"},
+		"unreadable file":            {env: "AWS_SHARED_CREDENTIALS_FILE=HOME", err: "read "},
+		"byte-order mark":            {file: "\ufeff[default]\n" + keys, key: "file"},
+		"empty secret":               {file: "[default]\naws_access_key_id = x\naws_secret_access_key =\n", err: "has only one of"},
+		"empty keys":                 {file: "[default]\naws_access_key_id =\naws_secret_access_key =\n[p]\n" + keys, key: "machine"},
+		"invalid CA bundle":          {env: "AWS_CA_BUNDLE=TOKEN", err: "failed to load custom CA bundle"},
 		"nothing":                    {key: "machine"},
 		"only a region":              {env: "AWS_PROFILE=p", file: "[p]\nregion = x\n", key: "machine"},
 		"only other profiles":        {file: "[p]\n" + keys, key: "machine"},
 		"default is named":           {env: "AWS_PROFILE=default", key: "machine"},
 		"keys":                       {env: "AWS_PROFILE=p", file: "[p]\n" + keys, key: "file"},
-		"role":                       {env: "AWS_PROFILE=p", file: "[b]\n" + keys + "[p]\nrole_arn = r\nsource_profile = b\n", err: "assumes a role"},
-		"role in the default":        {file: "[default]\nrole_arn = r\ncredential_source = Ec2InstanceMetadata\n", err: "assumes a role"},
-		"role beside keys":           {env: "AWS_DEFAULT_PROFILE=p", file: "[p]\nrole_arn = r\nsource_profile = p\n" + keys, err: "assumes a role"},
-		"role with colons":           {file: "[default]\nrole_arn: arn:aws:iam::1:role/r\n", err: "assumes a role"},
-		"indented role":              {file: "[default]\n  region = x\n  role_arn = r\n", err: "assumes a role"},
+		"role":                       {env: "AWS_PROFILE=p", file: "[b]\n" + keys + "[p]\nrole_arn = r\nsource_profile = b\n", key: "file as r"},
+		"role in the default":        {file: "[default]\nrole_arn = r\ncredential_source = Ec2InstanceMetadata\n", key: "machine as r"},
+		"role beside keys":           {env: "AWS_DEFAULT_PROFILE=p", file: "[p]\nrole_arn = r\nsource_profile = p\n" + keys, key: "file as r"},
+		"role with colons":           {file: "[default]\nrole_arn: arn:aws:iam::1:role/r\n", key: "machine as arn:aws:iam::1:role/r"},
+		"indented role":              {file: "[default]\n  region = x\n  role_arn = r\n", key: "machine as r"},
 		"nested setting":             {file: "[default]\ns3 =\n  role_arn = r\n" + keys, key: "file"},
 		"misspelt profile":           {env: "AWS_PROFILE=q", file: "[p]\n" + keys, err: `no profile "q"`},
 		"failing process":            {file: "[default]\ncredential_process = /nowhere/x\n", err: "credential_process"},
-		"incomplete SSO":             {file: "[default]\nsso_session = s\n", err: "no sso_role_name"},
-		"half a profile":             {file: "[default]\naws_access_key_id = x\n", err: "has only one of"},
+		"incomplete SSO":             {file: "[default]\nsso_session = s\n", err: "failed to find SSO session"},
+		"half a profile":             {file: "[default]\naws_access_key_id = x\n", err: "partial credentials"},
 		"half of an environment":     {env: "AWS_ACCESS_KEY_ID=e", err: "has only one of"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, variable := range os.Environ() {
-				if key, _, _ := strings.Cut(variable, "="); strings.HasPrefix(key, "AWS_") {
-					t.Setenv(key, "")
-				}
-			}
-			file := filepath.Join(t.TempDir(), "credentials")
-			if err := os.WriteFile(file, []byte(tt.file), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			t.Setenv("AWS_SHARED_CREDENTIALS_FILE", file)
-			t.Setenv("AWS_CONFIG_FILE", file+".missing")
-			t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", metadata.URL)
-			for variable := range strings.FieldsSeq(tt.env) {
-				key, value, _ := strings.Cut(variable, "=")
-				t.Setenv(key, value)
-			}
-			got, err := Keys(t.Context())
-			if got.AccessKeyID != tt.key || (err == nil) != (tt.err == "") || !strings.Contains(fmt.Sprint(err), tt.err) {
+			setUp(t, mockAWS, tt.env, tt.file)
+			temporary := t.TempDir()
+			t.Setenv("TMPDIR", temporary)
+			got, err := Given(t.Context(), "r", "", "", "")
+			text := fmt.Sprint(err)
+			if got.AccessKeyID != tt.key || !strings.Contains(text, cmp.Or(tt.err, "<nil>")) || strings.Contains(text, "hush") {
 				t.Errorf("got key %q and error %v, want %q and %q", got.AccessKeyID, err, tt.key, tt.err)
+			}
+			if left, err := os.ReadDir(temporary); err != nil || len(left) > 0 {
+				t.Errorf("temporary files are left: %v, %v", left, err)
 			}
 		})
 	}
 }
 
-// TestProcessExpires checks when a program is asked again.
-func TestProcessExpires(t *testing.T) {
-	for _, tt := range []struct {
-		p    process
-		want bool
-	}{
-		{process{}, true},
-		{process{known: true}, false},
-		{process{known: true, ends: time.Now().Add(time.Hour)}, false},
-		{process{known: true, ends: time.Now().Add(time.Minute)}, true},
+func TestLocalKeysQueryNoMetadata(t *testing.T) {
+	const container = "AWS_CONTAINER_CREDENTIALS_FULL_URI=MOCK/container"
+	for name, tt := range map[string]struct{ env, file, want string }{
+		"instance":              {"", "", "has no keys"},
+		"container":             {container, "", "has no keys"},
+		"role":                  {"", "[default]\nrole_arn = r\n", "needs the role of this machine"},
+		"role from a container": {container, "[default]\nrole_arn = r\ncredential_source = EcsContainer\n", "needs the role of this machine"},
+		"role from keys": {
+			"AWS_DEFAULTS_MODE=auto", "[default]\nrole_arn = r\nsource_profile = b\n[b]\naws_access_key_id = file\naws_secret_access_key = s\n", "file as r",
+		},
 	} {
-		if got := tt.p.IsExpired(); got != tt.want {
-			t.Errorf("%+v: expired %v", tt.p, got)
-		}
+		t.Run(name, func(t *testing.T) {
+			setUp(t, func(w http.ResponseWriter, r *http.Request) {
+				if r.Method != http.MethodPost {
+					t.Errorf("requested %s", r.URL)
+				}
+				mockAWS(w, r)
+			}, tt.env, tt.file)
+			if got, err := LocalKeys(t.Context(), "r"); !strings.Contains(fmt.Sprint(got.AccessKeyID, err), tt.want) {
+				t.Errorf("got key %q and error %v, want %q", got.AccessKeyID, err, tt.want)
+			}
+		})
+	}
+}
+
+func TestCredentialsDoNotFollowRedirects(t *testing.T) {
+	other := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the other server received %s", r.URL) }))
+	defer other.Close()
+	for name, variables := range map[string]string{
+		"instance":  "",
+		"container": "AWS_CONTAINER_CREDENTIALS_FULL_URI=MOCK AWS_CONTAINER_AUTHORIZATION_TOKEN=hush",
+		"pod":       "AWS_WEB_IDENTITY_TOKEN_FILE=TOKEN AWS_ROLE_ARN=web",
+	} {
+		t.Run(name, func(t *testing.T) {
+			var redirected atomic.Bool
+			setUp(t, func(w http.ResponseWriter, r *http.Request) {
+				redirected.Store(true)
+				http.Redirect(w, r, other.URL, http.StatusTemporaryRedirect)
+			}, variables, "")
+			if _, err := Given(t.Context(), "r", "", "", ""); err == nil || !redirected.Load() {
+				t.Errorf("got the error %v; redirected: %v", err, redirected.Load())
+			}
+		})
 	}
 }
 

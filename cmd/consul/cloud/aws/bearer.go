@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,9 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/actor-consul/consul/cmd/consul/cloud/fetch"
+	sdk "github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/credentials"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
 )
 
 // The headers of a bearer token that are for the servers of Consul. The names are Consul's.
@@ -57,7 +58,7 @@ func (l *Login) BearerToken(ctx context.Context) (string, error) {
 		}
 		headers = map[string]string{methodHeader: entity.Method, urlHeader: entity.URL.String(), headersHeader: string(text), bodyHeader: string(body)}
 	}
-	req, err := l.callerRequest(ctx, headers)
+	req, err := l.request(ctx, l.endpoint(), "sts", l.Region, url.Values{"Action": {"GetCallerIdentity"}, "Version": {stsVersion}}, headers)
 	if err != nil {
 		return "", err
 	}
@@ -75,11 +76,8 @@ func (l *Login) BearerToken(ctx context.Context) (string, error) {
 	return string(token), err
 }
 
-// callerRequest returns the request that asks who has signed it.
-func (l *Login) callerRequest(ctx context.Context, headers map[string]string) (*http.Request, error) {
-	endpoint := cmp.Or(l.STSEndpoint, Endpoint("sts", l.Region))
-	return l.request(ctx, endpoint, "sts", l.Region, url.Values{"Action": {"GetCallerIdentity"}, "Version": {stsVersion}}, headers)
-}
+// endpoint returns the address of STS.
+func (l *Login) endpoint() string { return cmp.Or(l.STSEndpoint, Endpoint("sts", l.Region)) }
 
 func (l *Login) request(ctx context.Context, endpoint, service, region string, action url.Values, headers map[string]string) (*http.Request, error) {
 	if l.ServerID != "" {
@@ -90,23 +88,16 @@ func (l *Login) request(ctx context.Context, endpoint, service, region string, a
 
 // entityRequest returns the request for the user or the role that the keys belong to.
 func (l *Login) entityRequest(ctx context.Context) (*http.Request, error) {
-	ask, err := l.callerRequest(ctx, map[string]string{})
+	caller, err := sts.New(sts.Options{
+		Region: l.Region, BaseEndpoint: new(l.endpoint()), Credentials: credentials.StaticCredentialsProvider{Value: l.Keys}, HTTPClient: client(),
+	}).GetCallerIdentity(ctx, nil)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("cannot get the caller identity from AWS: %w", withoutSecrets(err))
 	}
-	text, err := fetch.Body(fetch.Client, ask, maxAnswer)
-	if err != nil {
-		return nil, fmt.Errorf("cannot get the caller identity from AWS: %w", err)
-	}
-	var answer struct {
-		ARN string `xml:"GetCallerIdentityResult>Arn"`
-	}
-	if err := xml.Unmarshal(text, &answer); err != nil {
-		return nil, fmt.Errorf("cannot get the caller identity from AWS: %w", err)
-	}
-	parts := strings.Split(answer.ARN[strings.LastIndexByte(answer.ARN, ':')+1:], "/")
+	arn := sdk.ToString(caller.Arn)
+	parts := strings.Split(arn[strings.LastIndexByte(arn, ':')+1:], "/")
 	if len(parts) < 2 {
-		return nil, fmt.Errorf("the credentials belong to %q, which is neither a role nor a user", answer.ARN)
+		return nil, fmt.Errorf("the credentials belong to %q, which is neither a role nor a user", arn)
 	}
 	action := url.Values{"Version": {iamVersion}}
 	switch parts[0] {

@@ -3,7 +3,6 @@ package aws
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -12,77 +11,29 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/aws/aws-sdk-go-v2/credentials/processcreds"
 )
 
-const (
-	processTime   = time.Minute     // for a program to print credentials, as AWS's programs give it
-	processAnswer = 64 << 10        // bytes
-	renewBefore   = 5 * time.Minute // the end of credentials
-)
-
-// process gets credentials from a program: credential_process in a profile.
-type process struct {
-	command string
-	ends    time.Time // zero: the credentials do not end
-	known   bool
-}
-
-// IsExpired implements credentials.Provider.
-func (p *process) IsExpired() bool {
-	return !p.known || !p.ends.IsZero() && time.Now().After(p.ends.Add(-renewBefore))
-}
-
-// Retrieve implements credentials.Provider.
-func (p *process) Retrieve() (credentials.Value, error) { return p.RetrieveWithCredContext(nil) }
-
-// RetrieveWithCredContext implements credentials.Provider.
-func (p *process) RetrieveWithCredContext(*credentials.CredContext) (v credentials.Value, err error) {
-	p.known = false
-	args, err := splitCommand(p.command, runtime.GOOS == "windows")
+// runProcess gets credentials from a profile's credential_process. The SDK's default would need a shell, which the minimal image lacks,
+// and would expand variables.
+func runProcess(ctx context.Context, line string) (Credentials, error) {
+	args, err := splitCommand(line, runtime.GOOS == "windows")
 	if err != nil {
-		return v, fmt.Errorf("credential_process: %w", err)
+		return Credentials{}, fmt.Errorf("credential_process: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), processTime)
-	defer cancel()
-	command := exec.CommandContext(ctx, args[0], args[1:]...) //nolint:gosec // the operator has chosen the program
-	command.WaitDelay = time.Second
-	var out, problems limited
-	command.Stdout, command.Stderr = &out, &problems
-	if err := command.Run(); err != nil {
-		if ctx.Err() != nil {
-			err = fmt.Errorf("no response within %s", processTime)
-		}
-		return v, fmt.Errorf("credential_process %s: %w %s", args[0], err, lastLine(problems.String()))
+	var problems bytes.Buffer
+	keys, err := processcreds.NewProviderCommand(processcreds.NewCommandBuilderFunc(func(ctx context.Context) (*exec.Cmd, error) {
+		command := exec.CommandContext(ctx, args[0], args[1:]...) //nolint:gosec // the operator has chosen the program
+		command.WaitDelay, command.Stderr = time.Second, &problems
+		return command, nil
+	})).Retrieve(ctx)
+	switch {
+	case err != nil:
+		return Credentials{}, fmt.Errorf("credential_process %s: %w %s", args[0], withoutSecrets(err), lastLine(problems.String()))
+	case keys.Expired():
+		return Credentials{}, fmt.Errorf("credential_process %s: the credentials expired at %s", args[0], keys.Expires.UTC().Format(time.RFC3339))
 	}
-	var answer struct {
-		Version                       int
-		AccessKeyID                   string `json:"AccessKeyId"`
-		SecretAccessKey, SessionToken string
-		Expiration                    *time.Time
-	}
-	if json.Unmarshal(out.Bytes(), &answer) != nil || answer.Version != 1 || answer.AccessKeyID == "" || answer.SecretAccessKey == "" {
-		return v, fmt.Errorf(`credential_process %s: the output is not of the form {"Version": 1, "AccessKeyId": "…", "SecretAccessKey": "…"}`, args[0]) // it may have secrets
-	}
-	if p.ends = (time.Time{}); answer.Expiration != nil {
-		if p.ends = *answer.Expiration; time.Now().After(p.ends) {
-			return v, fmt.Errorf("credential_process %s: the credentials expired at %s", args[0], p.ends.UTC().Format(time.RFC3339))
-		}
-	}
-	p.known = true
-	return credentials.Value{
-		AccessKeyID: answer.AccessKeyID, SecretAccessKey: answer.SecretAccessKey, SessionToken: answer.SessionToken,
-		Expiration: p.ends, SignerType: credentials.SignatureV4,
-	}, nil
-}
-
-// limited keeps the beginning of what a program prints.
-type limited struct{ bytes.Buffer }
-
-// Write implements io.Writer.
-func (l *limited) Write(b []byte) (int, error) {
-	_, _ = l.Buffer.Write(b[:min(len(b), processAnswer-l.Len())]) // it never fails
-	return len(b), nil
+	return keys, nil
 }
 
 func lastLine(text string) string {

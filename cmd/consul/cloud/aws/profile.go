@@ -2,109 +2,125 @@ package aws
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
+
+	"github.com/aws/aws-sdk-go-v2/config"
 
 	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
 
-// profile has the settings of a profile in the files that AWS's programs share.
-type profile map[string]string
-
-// loadProfile reads a profile. Settings of the credentials file win over those of the configuration file. name is empty for the
-// profile of the environment, or the default one.
-func loadProfile() (p profile, name string, err error) {
-	name = cmp.Or(selectedProfile(), "default")
-	var paths []string
-	for _, file := range []struct{ key, name, section string }{
-		{"AWS_CONFIG_FILE", "config", "profile " + name}, {"AWS_SHARED_CREDENTIALS_FILE", "credentials", name},
-	} {
-		path := env(file.key)
-		if path == "" {
-			home, err := os.UserHomeDir()
-			if err != nil {
-				continue // services often have none
-			}
-			path = filepath.Join(home, ".aws", file.name)
-		}
-		paths = append(paths, path)
-		text, err := textfile.ReadToken(path)
-		foreignHome := errors.Is(err, fs.ErrPermission) && env(file.key)+selectedProfile() == "" // a service may inherit another user's HOME
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || foreignHome {
-			continue
-		}
-		if err != nil {
-			return nil, name, err
-		}
-		sections := parseProfiles(text)
-		found := sections[file.section]
-		if found == nil && name == "default" {
-			found = sections[name] // the default profile has no prefix
-		}
-		p = p.with(found)
-	}
-	if p == nil {
-		return nil, name, fmt.Errorf("%w %q in %s", errNoProfile, name, strings.Join(paths, " or "))
-	}
-	return p, name, nil
+// profile is the selected profile in AWS's shared files. The SDK skips what it cannot read, and continues with the machine's role, so
+// load checks the files first.
+type profile struct {
+	config.SharedConfig
+	configFile, credentialsFile string   // the paths for the SDK; empty if there is no such file
+	text                        string   // the content of both files
+	copies                      []string // temporary files
 }
 
-// with returns the settings with those of another file, which win. Keys are taken over only as a pair.
-func (p profile) with(other profile) profile {
-	if p == nil {
-		return other
+// load reads the profile. Only the default profile may be missing.
+func (p *profile) load(ctx context.Context) (err error) {
+	selected := env("AWS_PROFILE", "AWS_DEFAULT_PROFILE")
+	name := cmp.Or(selected, "default")
+	if p.configFile, err = p.read("AWS_CONFIG_FILE", "config", selected); err != nil {
+		return err
 	}
-	pair := []string{"aws_access_key_id", "aws_secret_access_key", "aws_session_token"}
-	if other[pair[0]]+other[pair[1]] != "" {
-		for _, key := range pair {
-			delete(p, key)
-		}
+	if p.credentialsFile, err = p.read("AWS_SHARED_CREDENTIALS_FILE", "credentials", selected); err != nil {
+		return err
 	}
-	for key, value := range other {
-		p[key] = value
+	p.SharedConfig, err = config.LoadSharedConfigProfile(ctx, name, func(o *config.LoadSharedConfigOptions) {
+		o.ConfigFiles, o.CredentialsFiles = []string{p.configFile}, []string{p.credentialsFile}
+	})
+	p.Profile = name
+	missing, _ := errors.AsType[config.SharedConfigProfileNotExistError](err)
+	someKey := regexp.MustCompile(`(?m)^\[(profile )?` + regexp.QuoteMeta(name) + `\].*(\n[^\[\n].*|\n)*\naws_(access_key_id|secret_access_key) *= *\S`)
+	switch {
+	case err == nil && !p.Credentials.HasKeys() && p.RoleARN == "" && someKey.MatchString(p.text): // the other one is empty, for example
+		return fmt.Errorf("the profile %q has only one of aws_access_key_id and aws_secret_access_key", name)
+	case err == nil:
+		return nil
+	case missing.Profile != name:
+		return fmt.Errorf("cannot use the profile %q: %s", name, strings.Join(strings.Fields(err.Error()), " "))
+	case name != "default":
+		return fmt.Errorf("no profile %q in %s or %s", name, cmp.Or(env("AWS_CONFIG_FILE"), "~/.aws/config"),
+			cmp.Or(env("AWS_SHARED_CREDENTIALS_FILE"), "~/.aws/credentials"))
+	case selected != "": // the SDK requires a selected profile to exist
+		p.configFile, err = p.copyOf("[default]")
+		return err
 	}
-	return p
+	return nil
 }
 
-// parseProfiles reads the format of AWS's files: sections of lines with a name, "=" or ":", and a value. Quotes belong to the value.
-// A line that is indented further than the setting before it belongs to that setting, and says nothing about credentials.
-func parseProfiles(text string) map[string]profile {
-	all, current := map[string]profile{}, profile{}
-	parentIndent := math.MaxInt
-	for line := range strings.Lines(text) {
-		indent := len(line) - len(strings.TrimLeft(line, " \t"))
-		line = strings.TrimSpace(line)
-		if end := strings.IndexByte(line, ']'); strings.HasPrefix(line, "[") && end > 0 {
-			name := strings.Join(strings.Fields(line[1:end]), " ")
-			if kind, rest, ok := strings.Cut(name, " "); ok { // as in [profile "backup"]
-				name = kind + " " + strings.Trim(rest, `"'`)
-			}
-			if current = all[name]; current == nil {
-				current = profile{}
-				all[name] = current
-			}
-			parentIndent = math.MaxInt
-			continue
+// read reads one of the files, and returns the path at which the SDK can read it.
+func (p *profile) read(variable, name, selected string) (string, error) {
+	path := env(variable)
+	if path == "" {
+		home, _ := os.UserHomeDir() // services often have none
+		if home == "" {
+			return "", nil
 		}
-		at := strings.IndexAny(line, "=:")
-		if at < 0 || indent > parentIndent || strings.HasPrefix(line, "#") || strings.HasPrefix(line, ";") {
-			continue
-		}
-		key, value := line[:at], line[at+1:]
-		parentIndent = indent
-		for _, comment := range []string{" #", " ;", "\t#", "\t;"} {
-			value, _, _ = strings.Cut(value, comment)
-		}
-		current[strings.ToLower(strings.TrimSpace(key))] = strings.TrimSpace(value)
+		path = filepath.Join(home, ".aws", name)
 	}
-	return all
+	text, err := textfile.ReadToken(path)
+	foreignHome := errors.Is(err, fs.ErrPermission) && env(variable)+selected == "" // a service may inherit another user's HOME
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || foreignHome {
+		return "", nil
+	}
+	if err != nil || text == "" {
+		return "", err
+	}
+	p.text += text + "\n"
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+		if raw, err := os.ReadFile(path); err == nil && strings.HasPrefix(strings.TrimSpace(string(raw)), text[:1]) { // no byte-order mark
+			return path, nil
+		}
+	}
+	return p.copyOf(text) // the SDK takes only paths, and cannot read a byte-order mark, or a pipe again
 }
 
-// env returns a variable of the environment without space around it, such as the end of a line of Windows.
-func env(key string) string { return strings.TrimSpace(os.Getenv(key)) }
+// copyOf writes a temporary file that only this user can read.
+func (p *profile) copyOf(text string) (string, error) {
+	f, err := os.CreateTemp("", "consul-aws-")
+	if err != nil {
+		return "", err
+	}
+	p.copies = append(p.copies, f.Name())
+	_, err = f.WriteString(text)
+	return f.Name(), errors.Join(err, f.Close())
+}
+
+func (p *profile) removeCopies() {
+	for _, path := range p.copies {
+		_ = os.Remove(path) // the credentials are usable either way
+	}
+}
+
+// options make the SDK read the same files.
+func (p *profile) options() []func(*config.LoadOptions) error {
+	return []func(*config.LoadOptions) error{
+		config.WithSharedConfigFiles([]string{p.configFile}), config.WithSharedCredentialsFiles([]string{p.credentialsFile}),
+	}
+}
+
+// logsIn reports whether the profile assumes a role or uses a login session.
+func (p *profile) logsIn() bool {
+	return p.RoleARN+p.SSOSessionName+p.SSOStartURL+p.SSORoleName+p.LoginSession != ""
+}
+
+// command returns credential_process as it is written. The SDK removes the quotes at both ends, even from `"a b" "c d"`.
+func (p *profile) command() string {
+	for _, quote := range []string{`"`, "'"} {
+		if quoted := quote + p.CredentialProcess + quote; strings.Contains(p.text, quoted) {
+			return quoted
+		}
+	}
+	return p.CredentialProcess
+}

@@ -32,7 +32,7 @@ func findInstances(ctx context.Context, args map[string]string) ([]string, error
 	if err != nil {
 		return nil, err
 	}
-	keys, err := aws.Given(ctx, args["access_key_id"], args["secret_access_key"], args["session_token"])
+	keys, err := aws.Given(ctx, region, args["access_key_id"], args["secret_access_key"], args["session_token"])
 	if err != nil {
 		return nil, err
 	}

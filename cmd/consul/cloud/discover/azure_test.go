@@ -67,8 +67,8 @@ func TestAzure(t *testing.T) {
 func TestAzureCredentials(t *testing.T) {
 	const (
 		app      = "AZURE_TENANT_ID=t AZURE_CLIENT_ID=c "
-		scope    = "&scope=https%3A%2F%2Fmanagement.azure.com%2F.default"
-		resource = "&resource=https%3A%2F%2Fmanagement.azure.com%2F"
+		scope    = "&scope=https%3A%2F%2Fmanagement.azure.com%2F.default+openid+offline_access+profile"
+		resource = "&resource=https%3A%2F%2Fmanagement.azure.com"
 		bySecret = "client_id=c&client_secret=hush%2B%3D&grant_type=client_credentials" + scope
 		system   = "api-version=2018-02-01" + resource
 		assigned = "api-version=2018-02-01&client_id=c" + resource
@@ -97,14 +97,19 @@ func TestAzureCredentials(t *testing.T) {
 		"wrong_password":    {env: app + "AZURE_USERNAME=u AZURE_PASSWORD=hush", err: "bad credential"},
 		"wrong_header":      {env: "IDENTITY_ENDPOINT=MOCK/msi IDENTITY_HEADER=hush-old", err: "bad credential"},
 		"no_tenant":         {args: "client_id=c secret_access_key=hush", accepted: system, err: "also set tenant_id and client_id"},
-		"no_token_file":     {env: app + federated + "-missing", accepted: assigned, err: "cannot read AZURE_FEDERATED_TOKEN_FILE"},
-		"plain_authority":   {env: app + "AZURE_CLIENT_SECRET=hush AZURE_AUTHORITY_HOST=MOCK", err: "must be an https URL"},
+		"no_sdk_tenant":     {env: "AZURE_CLIENT_SECRET=hush", accepted: system, err: "also set AZURE_TENANT_ID and AZURE_CLIENT_ID"},
+		"no_certificate":    {env: app + "AZURE_CLIENT_CERTIFICATE_PATH=missing", accepted: assigned, err: "the client certificate missing"},
+		"no_token_file":     {env: app + federated + "-missing", accepted: assigned, err: "token-missing"},
+		"plain_authority":   {env: app + "AZURE_CLIENT_SECRET=hush AZURE_AUTHORITY_HOST=MOCK", err: "without https"},
 		"developer_tools":   {env: "AZURE_TOKEN_CREDENTIALS=dev", accepted: system, err: "not supported"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCloud(t)
 			c.protect(azureList, azureInterfaces)
-			c.api.Handle(entraRoute, c.issue(func(r *http.Request) bool { return r.PostForm.Encode() == tt.accepted }))
+			c.api.Handle(entraRoute, c.issue(func(r *http.Request) bool {
+				r.PostForm.Del("client_info")
+				return r.PostForm.Encode() == tt.accepted
+			}))
 			c.metadata.Handle(imdsRoute, c.issue(func(r *http.Request) bool { return r.URL.RawQuery == tt.accepted }))
 			c.metadata.Handle("GET /msi", c.issue(func(r *http.Request) bool {
 				return r.URL.RawQuery == tt.accepted && r.Header.Get("X-IDENTITY-HEADER") == "hush"
@@ -142,7 +147,7 @@ func TestAzureCertificate(t *testing.T) {
 		}
 		_, err = assertion.Headers[0].Certificates(x509.VerifyOptions{Roots: roots, CurrentTime: certificate.NotBefore})
 		return (err == nil) == (os.Getenv("AZURE_CLIENT_SEND_CERTIFICATE_CHAIN") != "") &&
-			assertion.Headers[0].ExtraHeaders["x5t#S256"] == base64.RawURLEncoding.EncodeToString(thumbprint[:]) &&
+			assertion.Headers[0].ExtraHeaders["x5t#S256"] == base64.StdEncoding.EncodeToString(thumbprint[:]) &&
 			claims.Validate(jwt.Expected{Issuer: "c", Subject: "c", AnyAudience: jwt.Audience{c.url + r.URL.Path}}) == nil
 	}))
 	t.Setenv("AZURE_TENANT_ID", "t")
@@ -164,5 +169,14 @@ func TestAzureCertificate(t *testing.T) {
 		expect(t, azureQuery, azureTagged, "")
 	}
 	writeFile(t, path, ca+private)
-	expect(t, azureQuery, "", "no certificate matches")
+	expect(t, azureQuery, "", "doesn't match any certificate")
+}
+
+func TestAzureInvalidTokenResponse(t *testing.T) {
+	c := newCloud(t)
+	truncated := func(w http.ResponseWriter, _ *http.Request) { respond(w, http.StatusOK, `{"access_token":"hush`) }
+	c.api.HandleFunc(entraRoute, truncated)
+	c.metadata.HandleFunc(imdsRoute, truncated)
+	expect(t, azureQuery, "", "cannot log in with the managed identity")
+	expect(t, azureQuery+" tenant_id=t client_id=c secret_access_key=hush", "", "json decode error")
 }

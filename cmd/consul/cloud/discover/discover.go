@@ -1,5 +1,5 @@
 // Package discover asks cloud providers for the addresses of agents, for retry_join. It speaks the few requests that this
-// takes itself: the libraries of the providers would double the size of the program.
+// takes itself: the providers' service clients would double the size of the program.
 package discover
 
 import (

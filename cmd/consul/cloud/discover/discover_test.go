@@ -85,7 +85,10 @@ func TestInstances(t *testing.T) {
 // TestRoleOfMachine takes the region and the keys from the service that tells an instance about itself.
 func TestRoleOfMachine(t *testing.T) {
 	mux := http.NewServeMux()
-	mux.HandleFunc("PUT /latest/api/token", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "session") })
+	mux.HandleFunc("PUT /latest/api/token", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "60")
+		fmt.Fprint(w, "session")
+	})
 	mux.HandleFunc("GET /latest/dynamic/instance-identity/document", func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("X-aws-ec2-metadata-token") != "session" {
 			http.Error(w, "no token", http.StatusUnauthorized)
@@ -104,6 +107,7 @@ func TestRoleOfMachine(t *testing.T) {
 	}
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("AWS_EC2_METADATA_SERVICE_ENDPOINT", server.URL)
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "")
 	got, err := find(t, "provider=aws tag_key=role tag_value=consul endpoint="+server.URL)
 	if len(got) != 3 || err != nil {
 		t.Errorf("%v, %v", got, err)

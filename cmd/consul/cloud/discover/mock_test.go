@@ -28,12 +28,16 @@ func TestMain(m *testing.M) {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
 		switch prefix, _, _ := strings.Cut(name, "_"); prefix {
-		case "ARM", "AWS", "AZURE", "GCE", "GOOGLE", "IDENTITY", "HOME", "APPDATA":
+		case "ARM", "AWS", "AZURE", "GCE", "GOOGLE", "IDENTITY", "IMDS", "MSI", "HOME", "APPDATA", "USERPROFILE":
 			os.Unsetenv(name)
 		}
 	}
+	os.Setenv("AWS_EC2_METADATA_DISABLED", "true") // AWS's SDK has its own transport
 	services = serviceURLs{}
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address == "169.254.169.254:80" { // Azure's SDK has no setting for this address
+			address = strings.TrimPrefix(services.metadata, "http://")
+		}
 		if _, ok := mocks.Load(address); !ok {
 			panic("a test tried to connect to " + address + ", which is not a mock")
 		}
@@ -64,7 +68,14 @@ type mockCloud struct {
 func newCloud(t *testing.T) *mockCloud {
 	c := &mockCloud{api: http.NewServeMux(), metadata: http.NewServeMux()}
 	c.url = allow(t, httptest.NewTLSServer(c.api)).URL
-	services = serviceURLs{metadata: allow(t, httptest.NewServer(c.metadata)).URL, compute: c.url, entra: c.url, resourceManager: c.url}
+	services = serviceURLs{metadata: allow(t, httptest.NewServer(c.metadata)).URL, compute: c.url, resourceManager: c.url}
+	t.Setenv("AZURE_AUTHORITY_HOST", c.url)
+	c.api.HandleFunc("GET /t/v2.0/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
+		respond(w, http.StatusOK, `{"issuer":"%s/t/v2.0","authorization_endpoint":"%[1]s/t/unused","token_endpoint":"%[1]s/t/oauth2/v2.0/token"}`, c.url)
+	})
+	c.api.HandleFunc("GET /common/UserRealm/u", func(w http.ResponseWriter, _ *http.Request) {
+		respond(w, http.StatusOK, `{"account_type":"Managed","domain_name":"d","cloud_instance_name":"c","cloud_audience_urn":"a"}`)
+	})
 	t.Cleanup(func() { services = serviceURLs{} })
 	return c
 }

@@ -18,13 +18,12 @@ import (
 const maxPages = 1000
 
 // serviceURLs holds the base URLs of the Google Cloud and Azure services.
-type serviceURLs struct{ metadata, compute, entra, resourceManager string }
+type serviceURLs struct{ metadata, compute, resourceManager string }
 
 // services is a variable so that tests can replace every address with a mock's.
 var services = serviceURLs{
 	metadata:        "http://169.254.169.254",
 	compute:         "https://compute.googleapis.com",
-	entra:           "https://login.microsoftonline.com",
 	resourceManager: "https://management.azure.com",
 }
 

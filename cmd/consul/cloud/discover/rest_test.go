@@ -31,9 +31,9 @@ func TestAPIFailures(t *testing.T) {
 			"token_expires":  {status: 401, times: 1, logins: 2},
 			"token_rejected": {status: 401, body: `{"error":{"message":"bad hush-2"}}`, times: 2, logins: 2, err: "401 Unauthorized: bad hidden"},
 			"denied":         {status: 403, body: `{"error":{"code":403,"message":"no"}}`, times: 1, logins: 1, err: "no (required permission: "},
-			"throttled":      {status: 429, retryAfter: "0", times: 2, logins: 1},
-			"throttled_long": {status: 429, retryAfter: "600", times: 1, logins: 1, err: "429 Too Many Requests"},
-			"outage":         {status: 503, body: "<html>hush", retryAfter: "0", times: 3, logins: 1, err: "503 Service Unavailable"},
+			"throttled":      {status: 429, retryAfter: "1", times: 2, logins: 1},
+			"throttled_long": {status: 429, retryAfter: "600000", times: 1, logins: 1, err: "429 Too Many Requests"},
+			"outage":         {status: 503, body: "<html>hush", retryAfter: "1", times: 3, logins: 1, err: "503 Service Unavailable"},
 			"truncated":      {status: 200, body: `{"value":[`, times: 1, logins: 1, err: "invalid response"},
 		} {
 			t.Run(provider.name+"/"+name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func TestAPIFailures(t *testing.T) {
 						provider.list(w, r)
 						return
 					}
-					w.Header().Set("Retry-After", tt.retryAfter)
+					w.Header().Set("Retry-After-Ms", tt.retryAfter)
 					respond(w, tt.status, "%s", tt.body)
 				})
 				want := provider.addrs
@@ -75,7 +75,7 @@ func TestResponseLimits(t *testing.T) {
 	c.protect(gceList, endless)
 	expect(t, "provider=gce tag_value=consul", "", fmt.Sprint("larger than ", maxAnswer))
 	c.metadata.HandleFunc(imdsRoute, endless)
-	expect(t, azureQuery, "", fmt.Sprint("larger than ", maxSmallResponse))
+	expect(t, azureQuery, "", "too large")
 	c.api.HandleFunc(entraRoute, endless)
 	expect(t, azureQuery+" tenant_id=t client_id=c secret_access_key=hush", "", "cannot log in")
 	c.protect("/compute/v1/projects/loop/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"nextPageToken":"again"}`) })

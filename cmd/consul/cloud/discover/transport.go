@@ -9,25 +9,34 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/util/backoff"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
+
 	"github.com/actor-consul/consul/messages/secret"
 )
 
 const (
-	maxTries         = 3       // for each request. After that, the caller's retry interval applies.
 	maxSmallResponse = 1 << 20 // bytes in a token, a metadata value or an error response
 	maxReason        = 600     // characters of a provider's error message that are reported
 )
 
-// lookupTransport sends the requests of one lookup, including the OAuth library's requests. It retries throttled requests and server
+// retries is the retry policy for each request, also to Google Cloud. Both delays fit into lookupTimeout. After that, or after a longer
+// Retry-After, the caller's retry interval applies.
+var retries = policy.RetryOptions{
+	MaxRetries: 2, RetryDelay: time.Second, MaxRetryDelay: 8 * time.Second,
+	ShouldRetry: func(resp *http.Response, err error) bool {
+		return err == nil && (resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= http.StatusInternalServerError)
+	},
+}
+
+// lookupTransport sends the requests of one lookup, including the login libraries' requests. It retries throttled requests and server
 // errors, and returns a statusError for every status except 200. A client therefore never follows a redirect with its credentials,
-// and the library never quotes an error response.
+// and a library never quotes an error response.
 type lookupTransport struct {
-	ctx  context.Context // the library sends some requests without their context
+	ctx  context.Context // the OAuth library sends some requests without their context
 	base http.RoundTripper
 }
 
@@ -36,42 +45,29 @@ func (t lookupTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	for tries := 1; ; tries++ {
-		try := req.Clone(t.ctx)
-		if len(body) > 0 {
-			try.Body = io.NopCloser(bytes.NewReader(body))
-		}
-		resp, err := t.base.RoundTrip(try)
-		if err != nil || resp.StatusCode == http.StatusOK {
-			return resp, err
-		}
-		failure := readFailure(resp, credentialsIn(req.Header, string(body)))
-		transient := failure.status == http.StatusTooManyRequests || failure.status >= http.StatusInternalServerError
-		if !transient || tries == maxTries || !t.wait(retryDelay(resp.Header, tries)) {
-			return nil, failure
-		}
+	req = req.Clone(t.ctx)
+	req.Body = io.NopCloser(bytes.NewReader(body))
+	retried, err := runtime.NewRequestFromRequest(req)
+	if err != nil {
+		return nil, err
 	}
+	runtime.SkipBodyDownload(retried) // the caller limits its size
+	resp, err := runtime.NewPipeline("", "", runtime.PipelineOptions{}, &policy.ClientOptions{
+		Transport: sender(t.base.RoundTrip), Retry: retries, Telemetry: policy.TelemetryOptions{Disabled: true},
+	}).Do(retried)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return nil, readFailure(resp, credentialsIn(req.Header, string(body)))
+	}
+	return resp, nil
 }
 
-// wait reports whether the delay has passed. It returns immediately if the lookup would time out first.
-func (t lookupTransport) wait(delay time.Duration) bool {
-	if deadline, ok := t.ctx.Deadline(); ok && delay >= time.Until(deadline) {
-		return false
-	}
-	select {
-	case <-time.After(delay):
-		return true
-	case <-t.ctx.Done():
-		return false
-	}
-}
+// sender is a function as a policy.Transporter.
+type sender func(*http.Request) (*http.Response, error)
 
-func retryDelay(header http.Header, tries int) time.Duration {
-	if seconds, err := strconv.ParseUint(header.Get("Retry-After"), 10, 32); err == nil {
-		return time.Duration(seconds) * time.Second
-	}
-	return backoff.Random(tries, 2*time.Second, 4*time.Second)
-}
+func (s sender) Do(req *http.Request) (*http.Response, error) { return s(req) }
 
 // credentialsIn returns the secrets in a request's headers and form.
 func credentialsIn(header http.Header, body string) []string {

@@ -2,11 +2,14 @@
 package fetch
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws/protocol/ec2query"
 
 	"github.com/actor-consul/consul/actors/lib/util/redirect"
 )
@@ -34,11 +37,14 @@ func Body(client *http.Client, req *http.Request, limit int) ([]byte, error) {
 }
 
 // Reason returns the reason in the body of a refusal, or in the output of a program that failed: its first line or, from
-// Kubernetes, the message of the status object.
+// Kubernetes, the message of the status object. For an EC2 error, it is the code and the start of the message.
 func Reason(body []byte) string {
 	var status struct{ Message string }
 	if json.Unmarshal(body, &status) == nil && status.Message != "" {
 		return status.Message
+	}
+	if failure, err := ec2query.GetErrorResponseComponents(bytes.NewReader(body)); err == nil && failure.Code != "" {
+		body = []byte(failure.Code + ": " + failure.Message)
 	}
 	line, _, _ := strings.Cut(strings.TrimSpace(string(body[:min(len(body), 300)])), "\n")
 	return line

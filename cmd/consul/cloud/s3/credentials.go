@@ -1,8 +1,10 @@
 package s3
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
@@ -19,15 +21,36 @@ func findCredentials(cfg *Config) (*credentials.Credentials, error) {
 		}
 		return credentials.NewStaticV4(cfg.AccessKeyID, cfg.SecretAccessKey, cfg.SessionToken), nil
 	}
-	if keys, err := aws.EnvKeys(); err != nil {
-		return nil, err
-	} else if keys.AccessKeyID != "" {
-		return credentials.NewStaticV4(keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken), nil
-	}
-	keys := credentials.New(&aws.Profile{}) // reads the files again after a rejection: see Bucket.explain
+	keys := credentials.New(&localKeys{region: cfg.Region}) // reads the files again after a rejection: see Bucket.explain
 	if _, err := keys.GetWithContext(nil); err != nil {
 		return nil, fmt.Errorf("no S3 credentials: %w; set access_key_id and secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,"+
 			" or put them in the credentials file; instance roles are not supported", err)
 	}
 	return keys, nil
+}
+
+// renewBefore is how long before their expiry credentials are renewed.
+const renewBefore = 5 * time.Minute
+
+// localKeys provides aws.LocalKeys to the S3 client.
+type localKeys struct {
+	region string
+	keys   aws.Credentials
+}
+
+// IsExpired implements credentials.Provider.
+func (l *localKeys) IsExpired() bool {
+	return !l.keys.HasKeys() || l.keys.CanExpire && time.Until(l.keys.Expires) < renewBefore
+}
+
+// Retrieve implements credentials.Provider.
+func (l *localKeys) Retrieve() (credentials.Value, error) { return l.RetrieveWithCredContext(nil) }
+
+// RetrieveWithCredContext implements credentials.Provider.
+func (l *localKeys) RetrieveWithCredContext(*credentials.CredContext) (_ credentials.Value, err error) {
+	l.keys, err = aws.LocalKeys(context.Background(), l.region)
+	return credentials.Value{
+		AccessKeyID: l.keys.AccessKeyID, SecretAccessKey: l.keys.SecretAccessKey, SessionToken: l.keys.SessionToken,
+		SignerType: credentials.SignatureV4,
+	}, err
 }

@@ -57,7 +57,7 @@ func (f *awsLoginFlags) bearerToken() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	keys, err := aws.Given(ctx, f.accessKey, f.secretKey, f.sessionToken)
+	keys, err := aws.Given(ctx, region, f.accessKey, f.secretKey, f.sessionToken)
 	if err != nil {
 		return "", err
 	}

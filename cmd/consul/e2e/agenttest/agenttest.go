@@ -224,7 +224,7 @@ func (a *Agent) args() []string {
 // change its behaviour.
 func command(binary string, args ...string) *exec.Cmd {
 	cmd := exec.Command(cmp.Or(binary, "consul"), args...)
-	cmd.Env = append(os.Environ(), "COMP_LINE=", "CONSUL_RPC_ADDR=", "GORACE=atexit_sleep_ms=0")
+	cmd.Env = append(os.Environ(), "COMP_LINE=", "CONSUL_RPC_ADDR=", "GORACE=atexit_sleep_ms=0", "AWS_EC2_METADATA_DISABLED=true")
 	return cmd
 }
 

@@ -122,7 +122,7 @@ func snapshotAgentHint(name string) string {
 	case prefix == "azure", prefix == "gcs", prefix == "google":
 		remedy = "this storage is not supported; save to -aws-s3-bucket, or to -local-path and copy the archives from there"
 	case name == "aws-role-arn", name == "aws-role-session-name", name == "aws-web-identity-token-file", name == "aws-sts-endpoint", name == "aws-iam-endpoint":
-		remedy = "the snapshot agent cannot assume roles; set access keys, or a credential_process in the shared credentials file"
+		remedy = "the snapshot agent assumes only the role of an AWS profile; set role_arn and source_profile in the shared config file"
 	default:
 		return cli.HTTPFlagHint(name)
 	}

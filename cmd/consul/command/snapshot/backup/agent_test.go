@@ -68,7 +68,7 @@ func TestSnapshotAgentRefuses(t *testing.T) {
 		"-log-level=loud":         `invalid -log-level "loud"`,
 		"-local-path=" + file:     "-local-path must be an existing directory: " + file + " is not a directory",
 		"-aws-s3-bucket=b":        "missing bucket region",
-		"-aws-role-arn=a":         "no flag -aws-role-arn: the snapshot agent cannot assume roles",
+		"-aws-role-arn=a":         "no flag -aws-role-arn: the snapshot agent assumes only the role of an AWS profile",
 		"-google-bucket=b":        "no flag -google-bucket: this storage is not supported",
 		"-login-auth-method=k8s":  "-login-auth-method needs -login-bearer-token-file",
 		"-config-file=" + file:    "no configuration file has a snapshot_agent block",
