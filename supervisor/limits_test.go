@@ -32,3 +32,17 @@ func TestLimitsAlongTheWay(t *testing.T) {
 		}
 	}
 }
+
+func TestHTTPRequestsFitInMemory(t *testing.T) {
+	https := []string{"127.0.0.1:8501"}
+	for _, tt := range []struct {
+		gib      int64
+		tlsAddrs []string
+		want     int
+	}{{1, nil, 13107}, {1, https, 10082}, {4, https, 32768}, {0, https, 32768}} {
+		b := &builder{cfg: Config{Memory: tt.gib << 30, HTTP: HTTP{TLSAddrs: tt.tlsAddrs}}}
+		if got := b.httpLimits().MaxRequests; got != tt.want {
+			t.Errorf("with %d GiB and HTTPS at %v: %d requests, want %d", tt.gib, tt.tlsAddrs, got, tt.want)
+		}
+	}
+}

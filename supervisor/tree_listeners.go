@@ -188,7 +188,7 @@ func (b *builder) http() actor.Producer {
 func (b *builder) httpLimits() http.Limits {
 	h := b.cfg.HTTP
 	return http.Limits{
-		MaxRequests:    b.waiting(http.DefaultLimits().MaxRequests),
+		MaxRequests:    b.httpRequests(),
 		MaxHeaderBytes: h.MaxHeaderBytes, MaxBodyBytes: h.MaxBodyBytes,
 		HandshakeTimeout: h.HandshakeTimeout, ReadHeaderTimeout: cmp.Or(h.ReadHeaderTimeout, h.HandshakeTimeout),
 		BodyTimeout: h.ReadTimeout, WriteTimeout: h.WriteTimeout, IdleTimeout: h.IdleTimeout,
