@@ -16,7 +16,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/work"
 	"github.com/actor-consul/consul/actors/lib/pki/connectca"
 	"github.com/actor-consul/consul/actors/lib/util/backoff"
-	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
@@ -41,10 +40,7 @@ type autoRequest struct {
 
 // Messages about the certificate of this client agent. They are ignored once a later request has started.
 type (
-	autoDue struct {
-		instance *certsActor
-		after    *autoRequest
-	}
+	autoDue    struct{ after *autoRequest }
 	autoIssued struct {
 		request *autoRequest
 		cert    *autoCert
@@ -70,7 +66,7 @@ func (a *certsActor) requestAuto(ctx actor.Context) {
 		}
 		select {
 		case <-r.tokens.Replaced():
-			self.Tell(&autoDue{a, r})
+			self.Tell(&autoDue{r})
 		case <-latest.Done():
 		}
 	}()
@@ -158,7 +154,5 @@ func (a *certsActor) tokenAdvice(err error) zap.Field {
 
 // scheduleAuto has the next request follow at a date, and after a pause.
 func (a *certsActor) scheduleAuto(ctx actor.Context, date time.Time, pause time.Duration) {
-	self, due := mailbox.Self(ctx), &autoDue{a, a.autoRequest}
-	a.stopAutoTimer()
-	a.stopAuto = wallclock.AfterFunc(date, pause, func() { self.Tell(due) })
+	a.autoTimer.SetDate(ctx, date, pause, &autoDue{a.autoRequest})
 }

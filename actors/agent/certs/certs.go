@@ -132,7 +132,7 @@ type certsActor struct {
 
 	ready   bool // Ready was sent
 	notices *notices
-	timer   *time.Timer
+	timer   mailbox.Timer
 
 	ctx     context.Context // ends with this instance
 	cancel  context.CancelFunc
@@ -140,8 +140,8 @@ type certsActor struct {
 
 	toPrepare []*messages.PrepareLeaf // the certificate of the first one is being issued
 
-	stopAuto    func()       // stops the wait for the next request for the certificate of this agent; nil: there was none
-	autoRequest *autoRequest // the latest one
+	autoTimer   mailbox.Timer // for the next request for this agent's certificate
+	autoRequest *autoRequest  // the latest one
 	autoFailure autoFailure
 }
 
@@ -175,7 +175,7 @@ func (a *certsActor) Receive(ctx actor.Context) {
 	case *autoIssued:
 		a.autoIssued(ctx, msg)
 	case *autoDue:
-		if msg.instance == a && msg.after == a.autoRequest {
+		if msg.after == a.autoRequest {
 			a.requestAuto(ctx)
 		}
 	case *messages.LoadCertificates:
@@ -201,8 +201,6 @@ func (a *certsActor) Receive(ctx actor.Context) {
 	case *expiryDue:
 		a.checkExpiry(ctx)
 	case *actor.Stopping, *actor.Restarting:
-		a.stopTimer()
-		a.stopAutoTimer()
 		a.cancel()
 		a.endWaits()
 	default:
@@ -311,9 +309,7 @@ func (a *certsActor) checkExpiry(ctx actor.Context) {
 			a.log.Log(noticeLevels[n.severity], n.what()+" will expire soon: replace the file and reload", append(fields, zap.Duration("in", n.left))...)
 		}
 	}
-	a.stopTimer()
-	self := mailbox.Self(ctx)
-	a.timer = time.AfterFunc(tick.Align(checkEvery), func() { self.Tell(&expiryDue{}) })
+	a.timer.Set(ctx, tick.Align(checkEvery), &expiryDue{})
 }
 
 func (a *certsActor) reportConditions(now time.Time) {
@@ -346,17 +342,5 @@ func (a *certsActor) reportExpiry(s *set, now time.Time) {
 		metric.MeshLeafExpiry.Set(end.Sub(now).Truncate(time.Second).Seconds())
 	} else {
 		metric.MeshLeafExpiry.Withdraw()
-	}
-}
-
-func (a *certsActor) stopTimer() {
-	if a.timer != nil {
-		a.timer.Stop()
-	}
-}
-
-func (a *certsActor) stopAutoTimer() {
-	if a.stopAuto != nil {
-		a.stopAuto()
 	}
 }

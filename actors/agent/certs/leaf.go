@@ -17,7 +17,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/request/watch"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
-	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
@@ -63,9 +62,9 @@ type meshWaiters struct {
 
 // leafWaiters holds the pending requests for one service's certificate.
 type leafWaiters struct {
-	requests  []leafRequest // the last one's token is used to issue the next certificate
-	issuing   bool
-	stopTimer func() // stops the renewal timer
+	requests []leafRequest // the last one's token is used to issue the next certificate
+	issuing  bool
+	renewal  mailbox.Timer
 }
 
 type leafRequest struct {
@@ -92,7 +91,7 @@ func (a *certsActor) getLeaf(ctx actor.Context, msg *messages.GetLeaf) {
 	}
 	service := dc.services[key]
 	if service == nil {
-		service = &leafWaiters{stopTimer: func() {}}
+		service = &leafWaiters{}
 		dc.services[key] = service
 	}
 	dc.root = dc.root.latest(activeRoot{msg.RootID, msg.RootIndex})
@@ -113,7 +112,7 @@ func (a *certsActor) serveLeaf(ctx actor.Context, key leafKey) {
 		return
 	}
 	service := dc.services[key]
-	service.stopTimer()
+	service.renewal.Stop()
 	if len(service.requests) > 0 {
 		have := a.loads.leaves.current(key, dc.root, time.Now())
 		if have == nil {
@@ -123,8 +122,7 @@ func (a *certsActor) serveLeaf(ctx actor.Context, key leafKey) {
 		have.usedAt = time.Now()
 		service.answer(have, false)
 		if len(service.requests) > 0 {
-			self := mailbox.Self(ctx)
-			service.stopTimer = wallclock.AfterFunc(have.renewAt, 0, func() { self.Tell(&leafDue{a, key}) })
+			service.renewal.SetDate(ctx, have.renewAt, 0, &leafDue{a, key})
 			a.watchRoots(ctx, key.datacenter, dc)
 			return
 		}
@@ -253,7 +251,6 @@ func (a *certsActor) rootRead(ctx actor.Context, msg *rootRead) {
 func (a *certsActor) endWaits() {
 	for _, dc := range a.waiting {
 		for key, service := range dc.services {
-			service.stopTimer()
 			have := a.loads.leaves[key]
 			if have == nil || !time.Now().Before(have.cert.ValidBefore) {
 				service.refuse(messages.ErrUnavailable)
