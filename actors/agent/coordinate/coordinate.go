@@ -100,15 +100,13 @@ type coordinateActor struct {
 
 	ctx        context.Context // cancelled when this instance stops
 	cancel     context.CancelFunc
-	writing    bool // a flush is running
-	sendTimer  *time.Timer
-	flushTimer *time.Timer // nil while the batch is empty or a flush is running
+	writing    bool          // a flush is running
+	flushTimer mailbox.Timer // not pending while the batch is empty or a flush is running
 }
 
 var _ actor.Actor = (*coordinateActor)(nil)
 
-// A selfMessage is a message from a goroutine or a timer of an instance. After a restart the next instance may receive
-// it, and ignores it: it has timers of its own.
+// A selfMessage is a message from a goroutine of an instance. After a restart the next instance may receive it, and ignores it.
 type selfMessage struct {
 	instance *coordinateActor
 	msg      any
@@ -116,10 +114,14 @@ type selfMessage struct {
 
 // The contents of a selfMessage.
 type (
-	send    struct{}
 	sent    struct{ err error }
-	flush   struct{}
 	flushed struct{ err error }
+)
+
+// The messages of the timers.
+type (
+	send  struct{}
+	flush struct{}
 )
 
 // Receive implements actor.Actor.
@@ -131,12 +133,16 @@ func (a *coordinateActor) Receive(ctx actor.Context) {
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.UpdateCoordinate:
 		a.add(ctx, msg)
+	case *send:
+		a.send(ctx)
+	case *flush:
+		a.flush(ctx)
 	case *selfMessage:
 		if msg.instance == a {
 			a.handleSelfMessage(ctx, msg.msg)
 		}
 	case *actor.Stopping, *actor.Restarting:
-		a.release()
+		a.cancel()
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -145,18 +151,14 @@ func (a *coordinateActor) Receive(ctx actor.Context) {
 // handleSelfMessage has one case for each selfMessage.
 func (a *coordinateActor) handleSelfMessage(ctx actor.Context, msg any) {
 	switch msg := msg.(type) {
-	case *send:
-		a.send(ctx)
 	case *sent:
 		a.sent(ctx, msg)
-	case *flush:
-		a.flush(ctx)
 	case *flushed:
 		a.flushed(ctx, msg)
 	}
 }
 
-// selfSender returns a function that goroutines and timers use to send a selfMessage.
+// selfSender returns a function that goroutines use to send a selfMessage.
 func (a *coordinateActor) selfSender(ctx actor.Context) func(msg any) {
 	self := mailbox.Self(ctx)
 	return func(msg any) { self.Tell(&selfMessage{a, msg}) }
@@ -168,8 +170,7 @@ func (a *coordinateActor) armSend(ctx actor.Context) {
 		return
 	}
 	wait := interval(a.members(), a.cfg.RateTarget, a.cfg.IntervalMin)
-	tell := a.selfSender(ctx)
-	a.sendTimer = time.AfterFunc(wait+rand.N(wait), func() { tell(&send{}) })
+	mailbox.After(ctx, wait+rand.N(wait), &send{})
 }
 
 func (a *coordinateActor) members() int {
@@ -224,16 +225,13 @@ func (a *coordinateActor) add(ctx actor.Context, msg *messages.UpdateCoordinate)
 
 // armFlush sets the timer that writes the batch, unless it is set already.
 func (a *coordinateActor) armFlush(ctx actor.Context) {
-	if a.flushTimer != nil || a.writing || a.batch.empty() {
-		return
+	if !a.flushTimer.Pending() && !a.writing && !a.batch.empty() {
+		a.flushTimer.Set(ctx, a.cfg.Period, &flush{})
 	}
-	tell := a.selfSender(ctx)
-	a.flushTimer = time.AfterFunc(a.cfg.Period, func() { tell(&flush{}) })
 }
 
 // flush writes the batch on a goroutine.
 func (a *coordinateActor) flush(ctx actor.Context) {
-	a.flushTimer = nil
 	chunks, dropped := a.batch.take(a.cfg.BatchSize)
 	if dropped > 0 {
 		a.log.Warn("dropped coordinate updates because more arrived than can be written in one period", zap.Int("dropped", dropped))
@@ -264,15 +262,4 @@ func (a *coordinateActor) flushed(ctx actor.Context, msg *flushed) {
 		a.log.Warn("could not write coordinate updates", zap.Error(msg.err))
 	}
 	a.armFlush(ctx)
-}
-
-func (a *coordinateActor) release() {
-	for _, t := range []*time.Timer{a.sendTimer, a.flushTimer} {
-		if t != nil {
-			t.Stop()
-		}
-	}
-	if a.cancel != nil {
-		a.cancel()
-	}
 }
