@@ -78,7 +78,7 @@ type inheritActor struct {
 	cancel    context.CancelFunc
 	responses map[string]defaults.Servers // by server name
 	querying  map[string]bool             // likewise
-	timer     *time.Timer                 // nil while nothing needs a poll or a retry
+	timer     mailbox.Timer               // not pending while nothing needs a poll or a retry
 	retries   int                         // consecutive polls that began with an unknown policy
 }
 
@@ -94,7 +94,7 @@ type (
 		policies defaults.Servers
 		err      error
 	}
-	pollDue struct{ instance *inheritActor }
+	pollDue struct{}
 )
 
 // Receive implements actor.Actor.
@@ -111,15 +111,12 @@ func (a *inheritActor) Receive(ctx actor.Context) {
 		a.start(ctx, msg)
 	case *messages.MembersChanged:
 		if a.loaded && slices.ContainsFunc(msg.Members, func(m messages.Member) bool { _, ok := m.Server(); return ok }) {
-			a.stopTimer()
+			a.timer.Stop()
 			a.retries = 0
 			a.poll(ctx)
 		}
 	case *pollDue:
-		if msg.instance == a {
-			a.stopTimer()
-			a.poll(ctx)
-		}
+		a.poll(ctx)
 	case *responded:
 		delete(a.querying, msg.server)
 		a.responses[msg.server] = complete(msg.policies, a.responses[msg.server])
@@ -138,7 +135,6 @@ func (a *inheritActor) Receive(ctx actor.Context) {
 		}
 	case *actor.Stopping, *actor.Restarting:
 		a.cancel()
-		a.stopTimer()
 	default:
 		mailbox.Unhandled(a.log, msg)
 	}
@@ -206,14 +202,7 @@ func (a *inheritActor) save(ctx actor.Context) {
 }
 
 func (a *inheritActor) schedule(ctx actor.Context, delay time.Duration) {
-	if self := mailbox.Self(ctx); a.timer == nil {
-		a.timer = time.AfterFunc(delay, func() { self.Tell(&pollDue{a}) })
-	}
-}
-
-func (a *inheritActor) stopTimer() {
-	if a.timer != nil {
-		a.timer.Stop()
-		a.timer = nil
+	if !a.timer.Pending() {
+		a.timer.Set(ctx, delay, &pollDue{})
 	}
 }
