@@ -7,8 +7,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -16,11 +16,11 @@ import (
 // inspectEvery is how often the actor checks whether the destinations drop lines.
 const inspectEvery = 2 * time.Second
 
-// inspectionDue is the message of an actor instance's timer.
-type inspectionDue struct{ instance *logsActor }
+// inspectionDue tells the actor to inspect the destinations.
+type inspectionDue struct{}
 
 // inspect reports the destinations that drop lines or cannot be rotated, and schedules the next inspection.
-func (a *logsActor) inspect(self ask.Own) {
+func (a *logsActor) inspect(owner mailbox.Owner) {
 	if a.cfg.Control.destinations == nil {
 		return
 	}
@@ -39,7 +39,7 @@ func (a *logsActor) inspect(self ask.Own) {
 		}
 		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.LogLinesDropped, Subject: d.name, Detail: reason}, 3*inspectEvery)
 	}
-	a.inspection = time.AfterFunc(tick.Align(inspectEvery), func() { self.Tell(&inspectionDue{a}) })
+	mailbox.After(owner, tick.Align(inspectEvery), &inspectionDue{})
 }
 
 // retry makes the spool write its warning about the dropped lines, so that an agent that logs nothing also notices a repair.

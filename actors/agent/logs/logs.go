@@ -1,8 +1,6 @@
 package logs
 
 import (
-	"time"
-
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
@@ -50,7 +48,6 @@ type logsActor struct {
 	state       *state
 	subscribers map[uint64]subscription // by subscription ID; the same IDs as in state
 	batch       []messages.LogEntry     // reused between calls
-	inspection  *time.Timer             // nil without destinations
 }
 
 // subscription is a subscriber's channel, and the request that created it.
@@ -67,11 +64,9 @@ func (a *logsActor) Receive(ctx actor.Context) {
 	case *actor.Started:
 		a.cfg.Control.attach(mailbox.Self(ctx))
 		ctx.Request(ctx.Parent(), &messages.Ready{})
-		a.inspect(mailbox.Self(ctx))
+		a.inspect(ctx)
 	case *inspectionDue:
-		if msg.instance == a {
-			a.inspect(mailbox.Self(ctx))
-		}
+		a.inspect(ctx)
 	case *actor.Restarting, *actor.Stopping:
 		a.release()
 	case *actor.Stopped:
@@ -187,9 +182,6 @@ func (a *logsActor) setLevel(name string) {
 // release sends the remaining entries and ends all subscriptions. Later entries wait
 // in the queue for the next instance of the actor.
 func (a *logsActor) release() {
-	if a.inspection != nil {
-		a.inspection.Stop()
-	}
 	a.cfg.Control.attach(ask.Own{})
 	a.takeEntries()
 	for id := range a.subscribers {
