@@ -83,9 +83,8 @@ func New(cfg Config) actor.Producer {
 }
 
 type statusActor struct {
-	cfg   Config
-	log   *zap.Logger
-	timer *time.Timer
+	cfg Config
+	log *zap.Logger
 
 	sender   sender
 	reports  *reports           // nil unless this server leads
@@ -96,7 +95,7 @@ type statusActor struct {
 
 // An instance ignores the messages that its predecessor has sent to itself.
 type (
-	tickDue    struct{ owner *statusActor }
+	tickDue    struct{}
 	reportSent struct {
 		owner   *statusActor
 		receipt statusrpc.Receipt
@@ -111,13 +110,10 @@ func (a *statusActor) Receive(ctx actor.Context) {
 	case *actor.Started:
 		m, _ := a.pool().Member(a.cfg.NodeName)
 		a.sender.tag = m.Tags[tagName]
-		self := mailbox.Self(ctx)
-		a.timer = time.AfterFunc(tickInterval, func() { self.Tell(&tickDue{a}) })
+		mailbox.After(ctx, tickInterval, &tickDue{})
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *tickDue:
-		if msg.owner == a {
-			a.tick(ctx, now)
-		}
+		a.tick(ctx, now)
 	case *reportSent:
 		if msg.owner == a {
 			a.reportSent(msg, now)
@@ -139,9 +135,6 @@ func (a *statusActor) Receive(ctx actor.Context) {
 	case *messages.MembersChanged:
 		a.membersChanged(msg, now)
 	case *actor.Stopping, *actor.Restarting:
-		if a.timer != nil {
-			a.timer.Stop()
-		}
 		a.withdrawMetric()
 	default:
 		mailbox.Unhandled(a.log, msg)
@@ -157,7 +150,7 @@ func (a *statusActor) own() []statusrpc.Condition {
 }
 
 func (a *statusActor) tick(ctx actor.Context, now time.Time) {
-	a.timer.Reset(tick.Align(tickInterval))
+	mailbox.After(ctx, tick.Align(tickInterval), &tickDue{})
 	if raft := a.cfg.Raft.Load(); len(a.failures) > 1 && raft != nil && raft.LeaderAddr != "" && gossipBlocked(a.pool().Members, raft.Peers()) {
 		a.cfg.Conditions.Observe(statusrpc.Condition{Cause: condition.GossipBlocked}, 2*tickInterval)
 	}
