@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/actorkit/work"
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
@@ -199,12 +200,12 @@ const (
 	claimPause = time.Millisecond
 )
 
-// claimsDue is the selfMessage that ends that pause.
+// claimsDue ends that pause.
 type claimsDue struct{}
 
 // saveClaims returns the change that persists the claims, which are already in the state.
 func (a *localActor) saveClaims(ctx actor.Context) *change {
-	send, n := a.selfSender(ctx), 0
+	n := 0
 	return &change{
 		records: func() ([]record, error) {
 			all := a.state.claims.takeUnsaved()
@@ -217,7 +218,7 @@ func (a *localActor) saveClaims(ctx actor.Context) *change {
 		answer: func(_ messages.Unit, err error) {
 			a.claimsQueued = n > manyClaims
 			if a.claimsQueued {
-				time.AfterFunc(time.Duration(n)*claimPause, func() { send(&claimsDue{}) })
+				mailbox.After(ctx, time.Duration(n)*claimPause, &claimsDue{})
 			}
 			if err != nil && !errors.Is(err, messages.ErrUnavailable) {
 				a.log.Error("cannot save which service owns a contested port; a restart may give it to a different service", zap.Error(err))

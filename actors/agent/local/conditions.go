@@ -10,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/util/tick"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
@@ -33,7 +34,7 @@ func (a *localActor) reportConditions() {
 	}
 }
 
-// The selfMessages of the token check. A registration that does not change needs no write, so no write would reveal a deleted token.
+// The messages of the token check. A registration that does not change needs no write, so no write would reveal a deleted token.
 type (
 	tokensDue     struct{}
 	tokensChecked struct{ found tokenStates }
@@ -41,8 +42,7 @@ type (
 
 func (a *localActor) scheduleTokenCheck(ctx actor.Context) {
 	if a.cfg.InspectToken != nil {
-		send := a.selfSender(ctx)
-		a.tokenTimer = time.AfterFunc(tick.Align(addJitter(a.cfg.TokenInterval(), rand.Float64())), func() { send(&tokensDue{}) })
+		mailbox.After(ctx, tick.Align(addJitter(a.cfg.TokenInterval(), rand.Float64())), &tokensDue{})
 	}
 }
 

@@ -13,18 +13,16 @@ import (
 // tagInterval is the time between two evaluations of the health tag, while the catalog may be out of date.
 const tagInterval = time.Second
 
-// tagDue is the selfMessage that ends that interval.
+// tagDue ends that interval.
 type tagDue struct{}
 
 func (a *localActor) scheduleTag(ctx actor.Context) {
-	if a.tagTimer == nil && !a.shared.writer.withdrawn.Load() {
-		send := a.selfSender(ctx)
-		a.tagTimer = time.AfterFunc(tagInterval, func() { send(&tagDue{}) })
+	if !a.tagTimer.Pending() && !a.shared.writer.withdrawn.Load() {
+		a.tagTimer.Set(ctx, tagInterval, &tagDue{})
 	}
 }
 
 func (a *localActor) tagDue(ctx actor.Context) {
-	a.tagTimer = nil
 	a.updateTag()
 	if d := a.shared.delivery; a.syncing || !a.inSync || d.tag != "" || len(d.behind) > 0 {
 		a.scheduleTag(ctx)

@@ -204,23 +204,22 @@ type localActor struct {
 	needsNode   bool               // the last sync has held back writes if it could not update the node
 	rewrites    bool               // the last sync could not update the node, and wrote services that ACLs may hide from the next one
 	serverFound bool               // the catalog could be read at least once
-	timer       *time.Timer
+	timer       mailbox.Timer
 	timerAt     time.Time // when the timer fires; zero: it is not set
 
-	rejoinTimer *time.Timer // nil unless a sync is scheduled after a rejoin
-	rechecks    int         // remaining early syncs; see recheckWithin
+	rejoinTimer mailbox.Timer // pending if a sync is scheduled after a rejoin
+	rechecks    int           // remaining early syncs; see recheckWithin
 
-	tagTimer    *time.Timer // nil unless a tagDue is scheduled
-	reportsFrom time.Time   // see reportBackoff
+	tagTimer    mailbox.Timer
+	reportsFrom time.Time // see reportBackoff
 	rejections  rejections
 	conditions  []statusrpc.Condition // as last reported
 
-	tokenTimer  *time.Timer
 	tokens      tokenStates
 	tokenFaults rejections
 }
 
-// A selfMessage is a message from a goroutine or a timer of an instance. After a
+// A selfMessage is a message from a goroutine of an instance. After a
 // restart the next instance may receive it, and ignores it.
 type selfMessage struct {
 	instance *localActor
@@ -245,8 +244,10 @@ type (
 	synced         struct{ done []outcome }
 	changesWritten struct{ done []outcome }
 	unreadWritten  struct{ done []outcome }
-	timerFired     struct{}
 )
+
+// syncDue is the message of the timer for the next sync.
+type syncDue struct{}
 
 // Receive implements actor.Actor.
 func (a *localActor) Receive(ctx actor.Context) {
@@ -257,6 +258,21 @@ func (a *localActor) Receive(ctx actor.Context) {
 		a.release()
 		a.saveRemaining(ctx)
 	case *actor.Stopped, *actor.DeadLetterResponse:
+	case *syncDue:
+		a.timerAt = time.Time{}
+		a.sync(ctx)
+	case *resultsOverdue:
+		a.results.late = true
+		msg.batch.respond()
+	case *claimsDue:
+		a.claimsQueued = false
+		a.startNextChange(ctx)
+	case *tokensDue:
+		a.checkTokens(ctx)
+	case *tagDue:
+		a.tagDue(ctx)
+	case *rejoinDue:
+		a.rejoinDue(ctx)
 	case *selfMessage:
 		if msg.instance == a {
 			a.handleSelfMessage(ctx, msg.msg)
@@ -275,8 +291,6 @@ func (a *localActor) handleSelfMessage(ctx actor.Context, msg any) {
 		a.saved(ctx, msg)
 	case *resultsReceived:
 		a.applyReceivedResults(ctx)
-	case *resultsOverdue:
-		a.resultsOverdue(msg.batch)
 	case *fetched:
 		a.fetched(ctx, msg)
 	case *synced:
@@ -285,24 +299,12 @@ func (a *localActor) handleSelfMessage(ctx actor.Context, msg any) {
 		a.changesWritten(ctx, msg)
 	case *centralChanged:
 		a.centralChanged(ctx, msg)
-	case *claimsDue:
-		a.claimsQueued = false
-		a.startNextChange(ctx)
 	case *publishLater:
 		a.publish()
 	case *unreadWritten:
 		a.unreadWritten(ctx, msg)
-	case *tokensDue:
-		a.checkTokens(ctx)
 	case *tokensChecked:
 		a.tokensChecked(ctx, msg)
-	case *tagDue:
-		a.tagDue(ctx)
-	case *rejoinDue:
-		a.rejoinDue(ctx)
-	case *timerFired:
-		a.timerAt = time.Time{}
-		a.sync(ctx)
 	}
 }
 
@@ -412,12 +414,6 @@ func (a *localActor) release() {
 	if a.cancel != nil {
 		a.cancel()
 	}
-	a.stopTimer()
-	for _, timer := range []*time.Timer{a.rejoinTimer, a.tagTimer, a.tokenTimer} {
-		if timer != nil {
-			timer.Stop()
-		}
-	}
 	for _, r := range a.early {
 		r.Refuse(messages.ErrUnavailable)
 	}
@@ -455,7 +451,7 @@ func (a *localActor) publish() {
 	}
 }
 
-// selfSender returns a function that goroutines and timers use to send a selfMessage.
+// selfSender returns a function that goroutines use to send a selfMessage.
 func (a *localActor) selfSender(ctx actor.Context) func(msg any) {
 	self := mailbox.Self(ctx)
 	return func(msg any) { self.Tell(&selfMessage{a, msg}) }

@@ -18,14 +18,13 @@ const (
 	maxRechecks = 5
 )
 
-// rejoinDue is the selfMessage that ends the random delay.
+// rejoinDue ends the random delay.
 type rejoinDue struct{}
 
 // poolRejoined schedules a sync, because the leader may have deregistered this node during its absence.
 func (a *localActor) poolRejoined(ctx actor.Context) {
-	if a.rejoinTimer == nil {
-		send := a.selfSender(ctx)
-		a.rejoinTimer = time.AfterFunc(a.rejoinDelay(), func() { send(&rejoinDue{}) })
+	if !a.rejoinTimer.Pending() {
+		a.rejoinTimer.Set(ctx, a.rejoinDelay(), &rejoinDue{})
 	}
 }
 
@@ -34,7 +33,7 @@ func (a *localActor) rejoinDelay() time.Duration {
 }
 
 func (a *localActor) rejoinDue(ctx actor.Context) {
-	a.rejoinTimer, a.failures, a.rechecks = nil, 0, maxRechecks
+	a.failures, a.rechecks = 0, maxRechecks
 	a.sync(ctx)
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -25,10 +26,10 @@ type ttlResults struct {
 type resultBatch struct {
 	records map[string]record
 	waiting []*messages.SetCheckStatus
-	timer   *time.Timer
+	timer   mailbox.Timer // pending until respond is called
 }
 
-// The contents of a selfMessage.
+// Messages that the actor sends to itself.
 type (
 	resultsReceived struct{}
 	resultsOverdue  struct{ batch *resultBatch }
@@ -62,7 +63,7 @@ func (a *localActor) applyReceivedResults(ctx actor.Context) {
 	}
 	_ = a.applyResults(ctx, together) // likewise
 	a.results.received = nil
-	if a.results.late || batch.timer == nil {
+	if a.results.late || !batch.timer.Pending() {
 		batch.respond()
 	}
 	a.startNextChange(ctx)
@@ -73,8 +74,8 @@ func (a *localActor) nextResultBatch(ctx actor.Context) *resultBatch {
 	if a.results.next != nil {
 		return a.results.next
 	}
-	batch, send := &resultBatch{records: map[string]record{}}, a.selfSender(ctx)
-	batch.timer = time.AfterFunc(resultSaveTimeout, func() { send(&resultsOverdue{batch}) })
+	batch := &resultBatch{records: map[string]record{}}
+	batch.timer.Set(ctx, resultSaveTimeout, &resultsOverdue{batch})
 	a.results.next = batch
 	a.queue = append(a.queue, &change{
 		records: func() ([]record, error) { return a.takeUnsavedResults(), nil },
@@ -107,20 +108,11 @@ func (a *localActor) resultsSaved(batch *resultBatch, err error) {
 	batch.respond()
 }
 
-func (a *localActor) resultsOverdue(batch *resultBatch) {
-	if batch.timer != nil {
-		a.results.late = true
-		batch.respond()
-	}
-}
-
 // respond answers the waiting requests. Results that join the batch afterwards do not wait for it.
 func (b *resultBatch) respond() {
-	if b.timer != nil {
-		b.timer.Stop()
-	}
+	b.timer.Stop()
 	for _, msg := range b.waiting {
 		msg.Answer(messages.Unit{})
 	}
-	b.waiting, b.timer = nil, nil
+	b.waiting = nil
 }

@@ -394,15 +394,11 @@ func (a *localActor) setTimerBy(ctx actor.Context, at time.Time) {
 	if a.shared.writer.withdrawn.Load() || !a.timerAt.IsZero() && !at.Before(a.timerAt) {
 		return
 	}
-	a.stopTimer()
-	send := a.selfSender(ctx)
 	a.timerAt = at
-	a.timer = time.AfterFunc(time.Until(at), func() { send(&timerFired{}) })
+	a.timer.Set(ctx, time.Until(at), &syncDue{})
 }
 
 func (a *localActor) stopTimer() {
-	if a.timer != nil {
-		a.timer.Stop()
-	}
-	a.timer, a.timerAt = nil, time.Time{}
+	a.timer.Stop()
+	a.timerAt = time.Time{}
 }
