@@ -96,7 +96,7 @@ type autopilotActor struct {
 	busy       bool // a goroutine is reading or changing the peer set
 	checkAgain bool // another check was requested meanwhile
 	wakeAt     time.Time
-	timer      *time.Timer
+	timer      mailbox.Timer
 }
 
 // leadership is what the actor knows and does while this server leads in one term.
@@ -175,9 +175,6 @@ func (a *autopilotActor) started(ctx actor.Context) {
 
 func (a *autopilotActor) release() {
 	a.terms.Stop()
-	if a.timer != nil {
-		a.timer.Stop()
-	}
 	if a.end != nil {
 		a.end()
 	}
@@ -456,10 +453,6 @@ func (a *autopilotActor) wakeWithin(ctx actor.Context, d time.Duration) {
 	if !a.wakeAt.IsZero() && !at.Before(a.wakeAt) {
 		return
 	}
-	if a.timer != nil {
-		a.timer.Stop()
-	}
 	a.wakeAt = at
-	self := mailbox.Self(ctx)
-	a.timer = time.AfterFunc(d, func() { self.Tell(&wake{}) })
+	a.timer.Set(ctx, d, &wake{})
 }
