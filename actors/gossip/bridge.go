@@ -63,11 +63,8 @@ type (
 	// serfStopped reports that Serf has shut itself down.
 	serfStopped struct{ *bridge }
 
-	// timerFired reports that a timer of the actor has fired.
-	timerFired struct {
-		*bridge
-		timer timerKind
-	}
+	// leaveIntentSent reports that a member was asked to refute its leave.
+	leaveIntentSent struct{ *bridge }
 
 	// joinAttempt describes an attempt to join and, when it is sent to the actor, its
 	// result.
@@ -190,11 +187,6 @@ func newBridge(ctx actor.Context, calls *sync.WaitGroup) *bridge {
 func (b *bridge) source() *bridge { return b }
 
 func (b *bridge) send(msg any) { b.root.Send(b.actor, msg) }
-
-// startTimer sends a timerFired to the actor after d.
-func (b *bridge) startTimer(d time.Duration, timer timerKind) *time.Timer {
-	return time.AfterFunc(d, func() { b.send(&timerFired{b, timer}) })
-}
 
 // untilStop returns a context that is also cancelled when the actor stops the bridge.
 func (b *bridge) untilStop() (context.Context, context.CancelFunc) {

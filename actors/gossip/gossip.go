@@ -90,7 +90,11 @@ const (
 	leavingTimer                       // check the members that are leaving
 	deregisterTimer                    // deregister the next node that has left
 	absenceTimer                       // check whether the pool has dropped this agent
+	timerKinds
 )
+
+// timerFired is the message of the actor's timers.
+type timerFired struct{ timer timerKind }
 
 // sharedState is what an instance of the actor takes over from the one before it, after a
 // restart. Only the running instance uses it, so it needs no lock.
@@ -119,7 +123,6 @@ func New(cfg Config) actor.Producer {
 			cfg:            cfg,
 			log:            cfg.Logger.Named("agent"),
 			shared:         s,
-			timers:         map[timerKind]*time.Timer{},
 			restartRetry:   newRetryPlan(rejoinInterval, 0),
 			snapshotRetry:  newRetryPlan(rejoinInterval, 0),
 			leavingMembers: leavingMembers{},
@@ -144,7 +147,8 @@ type gossipActor struct {
 	bridge    *bridge  // nil when there is nothing to release
 	lib       *library // nil while the pool is not open
 	bindTries int
-	timers    map[timerKind]*time.Timer
+	owner     mailbox.Owner
+	timers    [timerKinds]mailbox.Timer
 
 	beforeRestart restartMembers // members from before a restart of the actor
 	restartRetry  retryPlan      // when to join them again
@@ -169,13 +173,12 @@ type gossipActor struct {
 	tagsChanged  bool          // the tags have changed meanwhile: send them again
 	awaitingTags []joinAttempt // see resumeJoins
 
-	leavingMembers  leavingMembers
-	leavingTimerSet bool
-	forcedLeaves    forcedLeaves
-	deregistering   bool                   // a deregisterTried will arrive
-	addressChecks   recentChecks           // of members that may have moved
-	crashChecks     recentChecks           // of members that may be down
-	duplicates      throttle.Lines[string] // warnings about members that answer at two addresses
+	leavingMembers leavingMembers
+	forcedLeaves   forcedLeaves
+	deregistering  bool                   // a deregisterTried will arrive
+	addressChecks  recentChecks           // of members that may have moved
+	crashChecks    recentChecks           // of members that may be down
+	duplicates     throttle.Lines[string] // warnings about members that answer at two addresses
 
 	returning     bool           // the actor has restarted, and has not yet contacted the pool again
 	leaveRequests []leaveRequest // waiting until the agent has left the pool
@@ -194,6 +197,8 @@ func (a *gossipActor) Receive(ctx actor.Context) {
 	case *actor.Stopping, *actor.Restarting:
 		a.release()
 	case *actor.Stopped:
+	case *timerFired:
+		a.timerFired(ctx, msg.timer)
 	case anyResult:
 		a.refresh(ctx, nil)
 		msg.settle()
@@ -282,15 +287,15 @@ func (a *gossipActor) handleBridge(ctx actor.Context, msg any) {
 		a.crashChecked(msg)
 	case *leaveFinished:
 		a.leaveFinished(ctx, msg)
-	case *timerFired:
-		a.timerFired(ctx, msg.timer)
+	case *leaveIntentSent: // Serf has no event for a refutation
+		mailbox.After(ctx, refuteTime, &timerFired{leavingTimer})
 	case *serfStopped:
 		panic("serf has shut itself down")
 	}
 }
 
 func (a *gossipActor) start(ctx actor.Context) {
-	a.work = work.Of(ctx)
+	a.work, a.owner = work.Of(ctx), ctx
 	a.shared.starts++
 	a.advanceJoin(ctx, actorStarted)
 	if a.shared.leaving { // the actor failed while the agent was leaving: do not join again
@@ -398,29 +403,18 @@ func (a *gossipActor) timerFired(ctx actor.Context, timer timerKind) {
 		clear(a.snapshotPeers)
 		a.refresh(ctx, nil)
 	case leavingTimer:
-		a.leavingTimerSet = false
 		a.refresh(ctx, nil)
 	}
 }
 
 // startTimer replaces a pending timer of the same kind.
 func (a *gossipActor) startTimer(timer timerKind, after time.Duration) {
-	a.stopTimer(timer)
-	a.timers[timer] = a.bridge.startTimer(after, timer)
-}
-
-// stopTimer reports whether the timer was pending.
-func (a *gossipActor) stopTimer(timer timerKind) bool {
-	t := a.timers[timer]
-	return t != nil && t.Stop()
+	a.timers[timer].Set(a.owner, after, &timerFired{timer})
 }
 
 // release closes the pool without sending a leave message. The goroutine of the bridge
 // does the work, and the next instance waits for it.
 func (a *gossipActor) release() {
-	for _, t := range a.timers {
-		t.Stop()
-	}
 	for key := range a.requestedJoins {
 		a.settleSharedJoins(key, 0, messages.ErrCrashed)
 	}

@@ -75,8 +75,7 @@ func (a *gossipActor) syncKeys(ctx actor.Context, msg *messages.SyncGossipKeys) 
 func (a *gossipActor) retryJoinsNow() {
 	a.snapshotRetry = newRetryPlan(rejoinInterval, 0)
 	for _, kind := range []timerKind{retryJoinTimer, rejoinTimer, snapshotJoinTimer} {
-		pending := a.stopTimer(kind)
-		if pending {
+		if a.timers[kind].Pending() {
 			a.startTimer(kind, 0)
 		}
 	}

@@ -34,8 +34,7 @@ func (a *gossipActor) checkLeaving(members []messages.Member) {
 		}
 		a.bridge.requestRefutation(a.lib.serf, m, nil)
 	}
-	if more && !a.leavingTimerSet {
-		a.leavingTimerSet = true
+	if more && !a.timers[leavingTimer].Pending() {
 		a.startTimer(leavingTimer, leavingPoll)
 	}
 }
@@ -66,7 +65,7 @@ func (b *bridge) requestRefutation(s *serf.Serf, m messages.Member, forceLeave *
 			return
 		}
 		sendLeaveIntent(s, m, leaveIntent{Node: m.Name}) // after a failure it is asked again
-		b.startTimer(refuteTime, leavingTimer)           // Serf has no event for a refutation, so look again then
+		b.send(&leaveIntentSent{b})
 	}()
 }
 

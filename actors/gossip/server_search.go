@@ -43,7 +43,7 @@ func (a *gossipActor) searchIfRebuilt() {
 	case !a.unregistrable:
 		a.rivals = nil
 	case rival == nil || slices.Contains(a.rivals, *rival) || len(a.rivals) == maxRejections || a.clientCluster() == "":
-	case a.stopTimer(retryJoinTimer):
+	case a.timers[retryJoinTimer].Pending():
 		a.rivals = append(a.rivals, *rival)
 		a.startTimer(retryJoinTimer, rand.N(a.searchSpread()+1))
 		a.clearRejections() // the next one is reported if the agent stays
