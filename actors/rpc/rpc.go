@@ -248,8 +248,6 @@ func (a *rpcActor) drain(ctx actor.Context, msg *messages.Drain) {
 }
 
 func (a *rpcActor) release() {
-	a.rebind.Stop()
-	a.retry.Stop()
 	if a.srv != nil {
 		a.srv.close()
 	}
