@@ -96,7 +96,7 @@ type leaveActor struct {
 	force       bool
 	watchers    []chan messages.LeaveProgress
 	undelivered int // watchers that have not confirmed the delivery of all progress
-	timer       *time.Timer
+	timer       mailbox.Timer
 }
 
 var _ actor.Actor = (*leaveActor)(nil)
@@ -131,7 +131,6 @@ func (a *leaveActor) Receive(ctx actor.Context) {
 	case *actor.Stopping, *actor.Restarting:
 		a.cancel()
 		a.objectionChecked(ctx, messages.ErrUnavailable)
-		a.disarm()
 		a.closeWatchers()
 	case *actor.Stopped, *actor.DeadLetterResponse: // if the owner has stopped, its step exceeds the budget
 	default:
@@ -230,13 +229,13 @@ func (a *leaveActor) step(ctx actor.Context) {
 	if !more {
 		a.log.Info(a.done + "; stopping")
 		a.closeWatchers()
-		a.arm(ctx, deliveryTimeout, &deliveryOverdue{})
+		a.timer.Set(ctx, deliveryTimeout, &deliveryOverdue{})
 		a.maybeEnd(ctx)
 		return
 	}
 	a.report(line)
 	at := a.progress.current
-	a.arm(ctx, a.plan[at].Budget, &overdue{messages.StepID(at)})
+	a.timer.Set(ctx, a.plan[at].Budget, &overdue{messages.StepID(at)})
 	a.requestStep(ctx, at)
 	if next := at + 1; next < len(a.plan) && a.plan[next].Ahead {
 		a.requestStep(ctx, next)
@@ -292,7 +291,7 @@ func (a *leaveActor) maybeEnd(ctx actor.Context) {
 }
 
 func (a *leaveActor) end(ctx actor.Context) {
-	a.disarm()
+	a.timer.Stop()
 	ctx.Request(ctx.Parent(), &messages.LeaveEnded{Report: a.progress.ended})
 }
 
@@ -301,16 +300,4 @@ func (a *leaveActor) closeWatchers() {
 		close(w)
 	}
 	a.watchers = nil
-}
-
-func (a *leaveActor) arm(ctx actor.Context, d time.Duration, msg any) {
-	a.disarm()
-	self := mailbox.Self(ctx)
-	a.timer = time.AfterFunc(d, func() { self.Tell(msg) })
-}
-
-func (a *leaveActor) disarm() {
-	if a.timer != nil {
-		a.timer.Stop()
-	}
 }
