@@ -59,13 +59,13 @@ func (a *raftActor) peersAnswered(msg *peersAnswered) {
 	case a.bootstrapExpect == 0:
 	case msg.err != nil:
 		a.log.Info("bootstrap_expect is waiting for a response", zap.Error(msg.err))
-		a.timers.set(bootstrapTimer, a.sendAfter(bootstrapRetryInterval, &retryBootstrap{}))
+		a.setTimer(bootstrapTimer, bootstrapRetryInterval, &retryBootstrap{})
 	case msg.hasPeers != "":
 		a.log.Info("server "+msg.hasPeers+" already has a peer set, waiting to be added to it", logfield.Address(msg.hasPeers))
 		a.bootstrapExpect = 0
 		a.publish()
 	case duplicate(msg.servers) != "": // the reason for the missing leader reports it
-		a.timers.set(bootstrapTimer, a.sendAfter(bootstrapRetryInterval, &retryBootstrap{}))
+		a.setTimer(bootstrapTimer, bootstrapRetryInterval, &retryBootstrap{})
 	default:
 		a.bootstrapExpect = 0
 		a.log.Info("found the expected number of servers, creating the peer set", zap.String("servers", formatServers(msg.servers)))

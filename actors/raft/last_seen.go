@@ -45,7 +45,7 @@ func CheckLastSeen(dataDir string, maxAge time.Duration, now time.Time) error {
 		maxAge, last.Format("2006-01-02 15:04"), now.Sub(last).Hours()+24, dataDir)
 }
 
-func (a *raftActor) armSeen() { a.timers.set(seenTimer, a.sendAfter(seenInterval, &seenDue{})) }
+func (a *raftActor) armSeen() { a.setTimer(seenTimer, seenInterval, &seenDue{}) }
 
 // noteSeen writes the file. A server that cannot write it goes on, because it may still be able to
 // write its log.

@@ -30,10 +30,10 @@ type handover struct {
 	retry       bool   // offer leadership again until another server leads
 	done        func(leader string, err error)
 
-	trying     bool        // a try is in progress
-	lastErr    error       // error of the last failed try
-	timeout    *time.Timer // ends the handover
-	retryTimer *time.Timer // starts the next try
+	trying     bool          // a try is in progress
+	lastErr    error         // error of the last failed try
+	timeout    mailbox.Timer // ends the handover
+	retryTimer mailbox.Timer // starts the next try
 }
 
 // Messages about a handover.
@@ -86,7 +86,7 @@ func (a *raftActor) startHandover(h *handover, budget time.Duration) {
 		budget = defaultBudget
 	}
 	a.handovers = append(a.handovers, h)
-	h.timeout = a.sendAfter(budget, &handoverTimeout{h})
+	h.timeout.Set(a.owner, budget, &handoverTimeout{h})
 	a.tryHandover(h)
 }
 
@@ -110,7 +110,7 @@ func (a *raftActor) transferDone(msg *transferDone) {
 		a.endHandover(msg.h, "", nil)
 	case msg.h.retry:
 		msg.h.lastErr = msg.err
-		msg.h.retryTimer = a.sendAfter(transferRetryInterval, &retryHandover{msg.h})
+		msg.h.retryTimer.Set(a.owner, transferRetryInterval, &retryHandover{msg.h})
 	case msg.err != nil && msg.err.Error() == transferTimeoutText:
 		msg.h.lastErr = errSlowElection
 	case msg.err != nil:
@@ -122,13 +122,6 @@ func (a *raftActor) transferDone(msg *transferDone) {
 // aloneAmongVoters reports whether all other voters are down, as when the whole cluster stops.
 func (n *node) aloneAmongVoters() bool {
 	return !slices.ContainsFunc(n.otherVoters(), func(p messages.RaftServer) bool { return !n.transport.contacts.refused(p.ID) })
-}
-
-// retryHandover also tries while there is no leader, because this server may win the election.
-func (a *raftActor) retryHandover(h *handover) {
-	if slices.Contains(a.handovers, h) {
-		a.tryHandover(h)
-	}
 }
 
 func (a *raftActor) handoverTimeout(h *handover) {
@@ -156,7 +149,8 @@ func (a *raftActor) endHandover(h *handover, leader string, err error) {
 		return
 	}
 	a.handovers = slices.Delete(a.handovers, i, i+1)
-	stopTimers(h.timeout, h.retryTimer)
+	h.timeout.Stop()
+	h.retryTimer.Stop()
 	h.done(leader, err)
 }
 

@@ -43,9 +43,9 @@ func (a *raftActor) resume() {
 }
 
 func (a *raftActor) started(ctx actor.Context) {
-	a.notify = mailbox.Self(ctx).Tell
+	a.notify, a.owner = mailbox.Self(ctx).Tell, ctx
 	a.openNode(a.cfg)
-	a.timers.set(loadingTimer, a.sendAfter(a.cfg.reportInterval, &loadingReport{}))
+	a.setTimer(loadingTimer, a.cfg.reportInterval, &loadingReport{})
 }
 
 // openNode opens a node in the background, after it has closed the current one.
@@ -126,7 +126,9 @@ func (a *raftActor) handleEarly(ctx actor.Context) {
 
 // suspend stops all timers, and rejects the requests that wait for the node.
 func (a *raftActor) suspend() {
-	a.timers.stopAll()
+	for kind := range a.timers {
+		a.timers[kind].Stop()
+	}
 	for _, h := range slices.Clone(a.handovers) {
 		a.endHandover(h, "", messages.ErrLeaving)
 	}

@@ -69,7 +69,7 @@ func (a *raftActor) reportLoading(ctx actor.Context, last loadingReport) {
 	if now != last {
 		ctx.Request(ctx.Parent(), &messages.StartAdvanced{Doing: now.String()})
 	}
-	a.timers.set(loadingTimer, a.sendAfter(a.cfg.reportInterval, &now))
+	a.setTimer(loadingTimer, a.cfg.reportInterval, &now)
 }
 
 // preread reads the state of a snapshot once, to record the progress. The library reads it again

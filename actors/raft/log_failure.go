@@ -29,12 +29,12 @@ func (a *raftActor) logWriteStatus(err error) {
 	a.writeErr = a.cfg.withDiskRemedy(fmt.Errorf("%w: %w", messages.ErrLogUnwritable, err))
 	a.log.Error("the raft log cannot be written: writes are rejected, reads continue; "+durable.Remedy(err),
 		zap.String("path", filepath.Join(a.node.dir, "wal")), zap.Int("new_file_mib", a.cfg.SegmentSize>>20), zap.Error(err))
-	a.timers.set(writeCheckTimer, a.sendAfter(writeCheckInterval, &checkWritable{}))
+	a.setTimer(writeCheckTimer, writeCheckInterval, &checkWritable{})
 }
 
 func (a *raftActor) writableChecked(err error) {
 	if err != nil && a.writeErr != nil {
-		a.timers.set(writeCheckTimer, a.sendAfter(writeCheckInterval, &checkWritable{}))
+		a.setTimer(writeCheckTimer, writeCheckInterval, &checkWritable{})
 	}
 }
 

@@ -60,7 +60,6 @@ type monitoring struct {
 // Messages of the monitor.
 type (
 	sampleDue struct {
-		of      *monitoring
 		elapsed time.Duration
 		at      time.Time
 	}
@@ -115,14 +114,11 @@ func (a *raftActor) startMonitor() {
 // scheduleSample adds jitter, because followers that start their elections together split the vote.
 func (a *raftActor) scheduleSample(interval time.Duration) {
 	interval += rand.N(interval/5 + 1)
-	a.timers.set(monitorTimer, a.sendAfter(interval, &sampleDue{a.monitor, interval, time.Now().Add(interval)}))
+	a.setTimer(monitorTimer, interval, &sampleDue{interval, time.Now().Add(interval)})
 }
 
 func (a *raftActor) takeSample(msg *sampleDue) {
 	m, n := a.monitor, a.node
-	if msg.of != m {
-		return
-	}
 	a.watchLeader(msg.at)
 	latency, _ := n.journal.latency.current()
 	leaderFailed := a.role.follows() && failedInPool(n.addresses.servers(), a.role.leaderID)

@@ -23,16 +23,15 @@ type noLeaderCheck struct{}
 // there is one.
 func (a *raftActor) scheduleNoLeaderCheck() {
 	if a.role.leaderID != "" {
-		a.timers.set(noLeaderTimer, nil)
+		a.timers[noLeaderTimer].Stop()
 		a.noLeaderReason = ""
-	} else if a.timers[noLeaderTimer] == nil {
-		a.timers.set(noLeaderTimer, a.sendAfter(noLeaderInterval, &noLeaderCheck{}))
+	} else if !a.timers[noLeaderTimer].Pending() {
+		a.setTimer(noLeaderTimer, noLeaderInterval, &noLeaderCheck{})
 	}
 }
 
 // logNoLeader logs why there is no leader. It logs each reason once.
 func (a *raftActor) logNoLeader() {
-	a.timers.set(noLeaderTimer, nil)
 	if a.role.leaderID != "" {
 		return
 	}

@@ -68,7 +68,7 @@ func (a *raftActor) advanceChanges() {
 	a.changes = slices.DeleteFunc(a.changes, a.tryChange)
 	if len(a.changes) > 0 && a.changing == nil {
 		first := slices.MinFunc(a.changes, func(x, y *peerChange) int { return x.deadline.Compare(y.deadline) })
-		a.timers.set(changeTimer, a.sendAfter(time.Until(first.deadline), &changesDue{}))
+		a.setTimer(changeTimer, time.Until(first.deadline), &changesDue{})
 	}
 }
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/actorkit/work"
 	"github.com/actor-consul/consul/actors/lib/request/limits"
 	"github.com/actor-consul/consul/messages"
@@ -39,7 +39,8 @@ type raftActor struct {
 	opened   chan *openResult // receives the node that is being opened
 	early    []any            // messages that the node sent before the actor had received it
 	recovery recovery         // from planning until reopening
-	timers   timers
+	owner    mailbox.Owner
+	timers   [timerKinds]mailbox.Timer
 
 	role         role // as last published
 	ready        bool // the leader actor has applied everything from earlier terms
@@ -165,8 +166,8 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 		a.changeDone(msg.change)
 	case *transferDone:
 		a.transferDone(msg)
-	case *retryHandover:
-		a.retryHandover(msg.h)
+	case *retryHandover: // also while there is no leader, because this server may win the election
+		a.tryHandover(msg.h)
 	case *handoverTimeout:
 		a.handoverTimeout(msg.h)
 	case *retryBootstrap:
@@ -220,11 +221,6 @@ func (a *raftActor) handleBeforeOpen(msg any) {
 	default:
 		a.log.Debug("not started yet", zap.String("type", fmt.Sprintf("%T", msg)))
 	}
-}
-
-// sendAfter sends the actor a message after a delay.
-func (a *raftActor) sendAfter(d time.Duration, msg any) *time.Timer {
-	return time.AfterFunc(d, func() { a.notify(msg) })
 }
 
 func (a *raftActor) publish() {

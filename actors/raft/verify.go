@@ -96,7 +96,7 @@ type checkpointDue struct{}
 
 func (a *raftActor) armCheckpoint() {
 	if a.cfg.Verify {
-		a.timers.set(checkpointTimer, a.sendAfter(a.cfg.VerifyInterval, &checkpointDue{}))
+		a.setTimer(checkpointTimer, a.cfg.VerifyInterval, &checkpointDue{})
 	}
 }
 
