@@ -19,9 +19,10 @@ import (
 
 // TestDataOfReleases starts a cluster from the whole data directories that a release wrote. Never regenerate them.
 //
-// The server s1 and the client agent c1 ran on the first two hosts of a test network, and were killed. Only the log segment's trailing
-// zeros were cut. The objects named "before" are in a snapshot, and those named "after" only in the log. responses.json has the release's
-// last responses by path. The gossip key and the agent tokens are only in the directories, and the mesh CA is valid until after 2100.
+// The server s1 and the client agent c1 ran on the first two hosts of a test network, and were killed. The objects named "before" are in a
+// snapshot, and those named "after" only in the log. The gossip key and the agent tokens are only in the directories, and the mesh CA is
+// valid until after 2100. responses.json has the release's last responses by path, without the default partitions and zero times that
+// only 0.1.0 printed for an intention.
 func TestDataOfReleases(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
