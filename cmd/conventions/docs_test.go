@@ -106,7 +106,7 @@ func TestManualHasNoHistory(t *testing.T) {
 	}
 	// A "v" or further numbers make it another project's version, or an address.
 	release := regexp.MustCompile(`(?:^|[^\w.])(` + strings.Join(old, "|") + `)(?:$|[^\d.]|\.(?:$|\D))`)
-	exempt := []string{"docs/reference/advisories.md", "docs/reference/older-data.md", "docs/reference/earlier-builds.md"}
+	exempt := []string{"docs/reference/advisories.md", "docs/reference/older-data.md"}
 	for _, page := range slices.Concat(glob("README.md"), glob("docs/*.md"), glob("docs/guides/*.md"), glob("docs/guides/*/*.md"), glob("docs/reference/*.md")) {
 		if slices.Contains(exempt, filepath.ToSlash(page)) {
 			continue
