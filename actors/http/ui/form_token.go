@@ -1,14 +1,13 @@
 package ui
 
 import (
-	"bytes"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"html/template"
 	"net/http"
-	"regexp"
 )
 
 // Over plain HTTP, browsers send no Sec-Fetch-Site header, and a proxy may change Host so that it differs from Origin. A form then
@@ -43,45 +42,31 @@ func (r *pageRequest) checkOrigin() error {
 }
 
 // FormToken returns the token for this browser's forms. It is empty if the browser has no cookie, or reports the origin itself.
+// It signs the cookie, because other servers on the host name can read and set it. It also signs the login, so that a cookie and
+// token that were issued to another client are useless.
 func (r *pageRequest) FormToken() string {
-	c, err := r.http.Cookie(formCookie)
-	if err != nil || reportsOrigin(r.http) {
+	if r.browser == "" || reportsOrigin(r.http) {
 		return ""
 	}
-	return r.formTokenFor(c.Value)
-}
-
-// formTokenFor signs the cookie, because other servers on the host name can read and set it. It also signs the login, so that a
-// cookie and token that were issued to another client are useless.
-func (r *pageRequest) formTokenFor(browser string) string {
 	mac := hmac.New(sha256.New, r.sealer.formKey)
-	_, _ = fmt.Fprintf(mac, "%q%q", browser, r.secret) // a hash never fails
+	_, _ = fmt.Fprintf(mac, "%q%q", r.browser, r.secret) // a hash never fails
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
 func reportsOrigin(hr *http.Request) bool { return hr.Header.Get("Sec-Fetch-Site") != "" }
 
-// postForm matches only the templates' own tags, because all other text is escaped.
-var postForm = regexp.MustCompile(`(?s)<form [^>]*method="post".*?</form>`)
-
-// withFormTokens adds the token to each form of a rendered page. It sets the cookie if the browser has none, but not for a POST:
+// TokenField returns the hidden field that ends each POST form. It sets the cookie if the browser has none, but not for a POST:
 // another site could otherwise replace it.
-func (r *pageRequest) withFormTokens(page []byte) []byte {
-	if reportsOrigin(r.http) || !bytes.Contains(page, []byte(`method="post"`)) {
-		return page
-	}
-	token := r.FormToken()
-	if token == "" && r.http.Method == http.MethodGet {
-		c := r.cookie(formCookie, rand.Text(), 0)
+func (r *pageRequest) TokenField() template.HTML {
+	if r.browser == "" && r.http.Method == http.MethodGet && !reportsOrigin(r.http) {
+		r.browser = rand.Text()
+		c := r.cookie(formCookie, r.browser, 0)
 		c.SameSite = http.SameSiteLaxMode // otherwise a link from another site would invalidate the forms in other tabs
 		http.SetCookie(r.out, c)
-		token = r.formTokenFor(c.Value)
 	}
+	token := r.FormToken()
 	if token == "" {
-		return page
+		return ""
 	}
-	const end = "</form>"
-	return postForm.ReplaceAllFunc(page, func(form []byte) []byte {
-		return fmt.Appendf(nil, `%s<input type="hidden" name="%s" value="%s">%s`, form[:len(form)-len(end)], formTokenField, token, end)
-	})
+	return template.HTML(`<input type="hidden" name="` + formTokenField + `" value="` + token + `">`) // the token is hexadecimal
 }

@@ -3,8 +3,10 @@ package ui
 import (
 	"io/fs"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -60,17 +62,53 @@ func TestFormsBehindProxy(t *testing.T) {
 	}
 }
 
-// TestEveryFormGetsToken checks that postForm matches each way in which the templates write a POST form.
-func TestEveryFormGetsToken(t *testing.T) {
+// postForm matches a POST form in any spelling.
+var postForm = regexp.MustCompile(`(?is)<form\b[^<]*method\s*=\s*\W?post.*?(</form>|$)`)
+
+func TestEveryFormHasToken(t *testing.T) {
 	names, err := fs.Glob(templateFiles, "templates/*.html")
-	if err != nil || len(names) == 0 {
-		t.Fatalf("no templates: %v", err)
+	if err != nil {
+		t.Fatal(err)
 	}
-	anySpelling := regexp.MustCompile(`(?i)method\s*=\s*\W?post`)
+	withToken := regexp.MustCompile(`\{\{\$f?\.TokenField\}\}</form>$`)
+	forms := 0
 	for _, name := range names {
 		text, err := templateFiles.ReadFile(name)
-		if err != nil || len(postForm.FindAll(text, -1)) != len(anySpelling.FindAll(text, -1)) {
-			t.Errorf("%s has a form that gets no token: %v", name, err)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, form := range postForm.FindAll(text, -1) {
+			if forms++; !withToken.Match(form) {
+				t.Errorf("%s: this form must end with {{$.TokenField}}</form>: %s", name, form)
+			}
+		}
+	}
+	if forms == 0 {
+		t.Error("found no form")
+	}
+}
+
+// TestFormTokensOfOnePage renders one template for several browsers, as a whole page and as a live update.
+func TestFormTokensOfOnePage(t *testing.T) {
+	const page = "/ui/dc1/agent"
+	h := handler(agents("web"))
+	field := regexp.MustCompile(`name="form-token" value="(\w+)"`)
+	tokens := func(got *httptest.ResponseRecorder) (all []string) {
+		for _, found := range field.FindAllStringSubmatch(got.Body.String(), -1) {
+			all = append(all, found[1])
+		}
+		return all
+	}
+	login, seen := cookies(logIn(t, h, "")), map[string]bool{}
+	for range 2 {
+		first := get(h, page, "Cookie", login)
+		own := tokens(first)
+		if len(own) != 3 || len(slices.Compact(own)) != 1 || seen[own[0]] || strings.Count(cookies(first), formCookie) != 1 {
+			t.Fatalf("a new browser gets the tokens %q and the cookies %q", own, cookies(first))
+		}
+		seen[own[0]] = true
+		if live := tokens(get(h, page+"?live=old", "Cookie", login+"; "+cookies(first))); !slices.Equal(live, own[:1]) {
+			t.Errorf("the live update has the tokens %q, want %q", live, own[0])
 		}
 	}
 }

@@ -53,14 +53,13 @@ func (f *frame) render(part string) {
 			panic(err) // a mistake in a template; the API logs it and answers with status 500
 		}
 	}
-	page := f.withFormTokens(out.Bytes())
 	f.out.Header().Set("Content-Type", "text/html; charset=utf-8")
 	status := http.StatusOK
 	if f.problem != nil {
 		status = cmp.Or(f.problem.Status, http.StatusInternalServerError)
 	}
 	f.out.WriteHeader(status)
-	_, _ = f.out.Write(page) // the browser may have gone
+	_, _ = f.out.Write(out.Bytes()) // the browser may have gone
 }
 
 // The methods below are for layout.html.

@@ -31,6 +31,7 @@ type pageRequest struct {
 	until      time.Time // when the API must have answered; zero: no limit
 	left       bool      // the agent has left the cluster, and the user has read so
 
+	browser      string      // the value of formCookie; empty: the browser has none
 	secret       string      // of the user's token; empty: not logged in
 	ended        bool        // the login has expired
 	loginFailure string      // why single sign-on has just failed
@@ -40,6 +41,9 @@ type pageRequest struct {
 
 func (u *ui) newRequest(w http.ResponseWriter, hr *http.Request, p *page) *pageRequest {
 	r := &pageRequest{ui: u, out: w, http: hr, page: p, sealer: u.sealer()}
+	if c, err := hr.Cookie(formCookie); err == nil {
+		r.browser = c.Value
+	}
 	r.notice = r.takeNotice()
 	r.findLogin()
 	return r
