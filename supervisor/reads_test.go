@@ -3,6 +3,7 @@ package supervisor
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	hcli "github.com/hashicorp/cli"
 	"github.com/miekg/dns"
 
+	"github.com/actor-consul/consul/actors/http/ui"
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
@@ -31,8 +33,7 @@ func CheckReads(t *testing.T, commands cli.Table) {
 	c := &readsCluster{matrixCluster: startReadsCluster(t), commands: commands, rows: readRows(t), tokens: map[string]string{}}
 	t.Run("least_privilege", c.chooseTokens)
 	unseen := c.newTokenWith(t, readGrants)
-	// A login would make the agent see the token. Only the cookie of earlier releases works without one.
-	c.logins.Store(matrixLogin{c.client, unseen}, []*http.Cookie{{Name: "consul-token", Value: unseen}})
+	c.logins.Store(matrixLogin{c.client, unseen}, loginElsewhere(c.client, unseen))
 	t.Run("healthy", func(t *testing.T) {
 		c.eachRow(func(row *readRow) { c.checkHealthy(t, row) })
 		checkNames(t, readNames, c.server, c.follower, c.client)
@@ -54,6 +55,16 @@ func CheckReads(t *testing.T, commands cli.Table) {
 	t.Run("switched_off", c.checkSwitchedOff)
 }
 
+// loginElsewhere returns a login cookie that an agent accepts. A login at the agent itself would make it see the token.
+func loginElsewhere(s *site, token string) []*http.Cookie {
+	anyToken := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
+	other := ui.New(ui.Config{API: anyToken, Datacenter: "dc1", ACLs: true, Secret: func() []byte { return s.cfg.HTTP.UI.Secret }})
+	r, w := httptest.NewRequest(http.MethodPost, "http://"+s.at("http")+"/ui/~/login", strings.NewReader("token="+token)), httptest.NewRecorder()
+	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	other.ServeHTTP(w, r)
+	return w.Result().Cookies()[:1] // without the notice
+}
+
 func startReadsCluster(t *testing.T) *matrixCluster {
 	forServers, _ := initialTokens(t)
 	c := startMatrixServer(t, newACLSite(t, "site", 1, nil, true).foundSecureCluster(forServers))
@@ -64,7 +75,7 @@ func startReadsCluster(t *testing.T) *matrixCluster {
 		agenttest.Check(t, err)
 		s := newACLSite(t, name, number, c.server, false)
 		s.cfg.Server, s.follows, s.cfg.Raft.Bootstrap, s.cfg.KeyHistory = server, true, false, c.server.cfg.KeyHistory
-		s.cfg.KeyHistoryPrefixes = c.server.cfg.KeyHistoryPrefixes
+		s.cfg.KeyHistoryPrefixes, s.cfg.HTTP.UI.Secret = c.server.cfg.KeyHistoryPrefixes, []byte(name)
 		s.cfg.Settings.Tokens, s.cfg.Secure = nil, &Secure{Agent: enrollAgent(s.cfg.Node.ID)}
 		s.cfg.Settings.DNS.AllowStale, s.cfg.Settings.DNS.MaxStale = true, time.Hour
 		s.cfg.Queries.Hold = time.Millisecond // every read of an outage waits this long

@@ -84,13 +84,13 @@ var accessTests = map[string]string{ // the texts that a page shows in this orde
 func TestAccessPages(t *testing.T) {
 	h := handler(withAccess(cluster("web"), "web"))
 	for target, want := range accessTests {
-		shows(t, get(h, "/ui/dc1/"+target, "Cookie", "consul-token=x").Body.String(), target, want)
+		shows(t, get(h, "/ui/dc1/"+target, "Cookie", loginWith("x")).Body.String(), target, want)
 	}
 	self := map[string]any{"AccessorID": "t", "SecretID": "x", "Description": "me", "Policies": []any{map[string]string{"ID": "p", "Name": "mine"}}}
 	api := &fakeAPI{answers: map[string]any{"/v1/acl/token/self": self, "/v1/acl/explain": &wire.ACLExplanation{Allowed: true, Policy: "mine", Rule: "r"}}}
-	shows(t, get(handler(api), "/ui/dc1/acls/tokens/self", "Cookie", "consul-token=x").Body.String(), "the own token", `logged in with this token|mine</a>|/ui/dc1/acls/explain">Explain its permissions`)
-	shows(t, get(handler(api), "/ui/dc1/acls/explain?resource=key&access=read&name=a", "Cookie", "consul-token=x").Body.String(), "a right of the own token", `allowed|By this rule of the policy mine`)
-	if text := get(h, "/ui/dc1/acls/tokens/t", "Cookie", "consul-token=x").Body.String(); strings.Contains(text, "s3cret") {
+	shows(t, get(handler(api), "/ui/dc1/acls/tokens/self", "Cookie", loginWith("x")).Body.String(), "the own token", `logged in with this token|mine</a>|/ui/dc1/acls/explain">Explain its permissions`)
+	shows(t, get(handler(api), "/ui/dc1/acls/explain?resource=key&access=read&name=a", "Cookie", loginWith("x")).Body.String(), "a right of the own token", `allowed|By this rule of the policy mine`)
+	if text := get(h, "/ui/dc1/acls/tokens/t", "Cookie", loginWith("x")).Body.String(); strings.Contains(text, "s3cret") {
 		t.Error("the page shows a secret that nobody has asked for")
 	}
 }
@@ -100,7 +100,7 @@ func TestTokenOwnerIsShown(t *testing.T) {
 	api.answers["/v1/acl/tokens"].([]any)[0].(*wire.ACLToken).Name = "leaver@example.com"
 	h := handler(api)
 	for _, page := range []string{"tokens", "tokens?filter=leaver", "tokens/t", "tokens/t/edit", "tokens/t/delete", "policies/p", "roles/r"} {
-		shows(t, get(h, "/ui/dc1/acls/"+page, "Cookie", "consul-token=x").Body.String(), page, "leaver@example.com (web)")
+		shows(t, get(h, "/ui/dc1/acls/"+page, "Cookie", loginWith("x")).Body.String(), page, "leaver@example.com (web)")
 	}
 }
 
@@ -121,7 +121,7 @@ func shows(t *testing.T, text, page, wants string) {
 func TestHostileAccess(t *testing.T) {
 	h := handler(withAccess(cluster(hostile), hostile))
 	for target := range accessTests {
-		text := get(h, "/ui/dc1/"+target, "Cookie", "consul-token=x").Body.String()
+		text := get(h, "/ui/dc1/"+target, "Cookie", loginWith("x")).Body.String()
 		if strings.Contains(text, "<script>") || strings.Contains(text, "<img src=x") || strings.Contains(text, `"'>`) {
 			t.Errorf("%s has markup of a user:\n%s", target, text)
 		}
@@ -214,7 +214,7 @@ func TestWithoutToken(t *testing.T) {
 	api := withAccess(cluster("web"), "web")
 	api.answers["/v1/acl/tokens"] = `403 Permission denied: anonymous token lacks permission 'acl:read'`
 	shows(t, get(handler(api), "/ui/dc1/acls/tokens").Body.String(), "without a token", `Log in to view this page|/ui/dc1/acls/bootstrap">Create the first token|Log in</a>`)
-	shows(t, get(handler(api), "/ui/dc1/acls/tokens", "Cookie", "consul-token=x").Body.String(), "with a weak token", `Not allowed|acl = &#34;read&#34;|/ui/dc1/acls/tokens/self">See your own token`)
+	shows(t, get(handler(api), "/ui/dc1/acls/tokens", "Cookie", loginWith("x")).Body.String(), "with a weak token", `Not allowed|acl = &#34;read&#34;|/ui/dc1/acls/tokens/self">See your own token`)
 
 	api = withAccess(cluster("web"), "web")
 	api.answers["/v1/internal/acl/authorize"] = []wire.ACLAuthorizationResponse{{ACLAuthorizationRequest: right{Resource: "acl", Access: "write"}}}

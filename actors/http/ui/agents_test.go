@@ -233,7 +233,7 @@ func TestOverviewWithoutRights(t *testing.T) {
 		summariesPath: []any{}, "/v1/acl/token/self": map[string]string{"AccessorID": "a1"},
 	}}
 	inOrder(t, get(handler(api), "/ui/dc1/overview").Body.String(), `<h1>Log in|value="/ui/dc1/overview"|type="password"|acls/bootstrap`)
-	inOrder(t, get(handler(api), "/ui/dc1/overview", "Cookie", "consul-token=x").Body.String(), `<h1>No problems in what your token can read`)
+	inOrder(t, get(handler(api), "/ui/dc1/overview", "Cookie", loginWith("x")).Body.String(), `<h1>No problems in what your token can read`)
 	leaderless := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Consul-KnownLeader", "false")
 		api.ServeHTTP(w, r)

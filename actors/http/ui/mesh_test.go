@@ -95,7 +95,7 @@ func TestMeshPages(t *testing.T) {
 	}
 	hostileHandler := handler(withMesh(cluster(hostile), hostile))
 	for target := range meshTests {
-		text := get(hostileHandler, "/ui/dc1/"+strings.ReplaceAll(target, "NAME", url.PathEscape(hostile)), "Cookie", "consul-token=x").Body.String()
+		text := get(hostileHandler, "/ui/dc1/"+strings.ReplaceAll(target, "NAME", url.PathEscape(hostile)), "Cookie", loginWith("x")).Body.String()
 		if strings.Contains(text, "<script>") || strings.Contains(text, "<img src=x") || strings.Contains(text, `"'>`) {
 			t.Errorf("%s has markup of a user:\n%s", target, text)
 		}

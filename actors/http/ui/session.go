@@ -13,8 +13,6 @@ import (
 const (
 	// loginCookie has the secret of the user's token, encrypted, until the browser ends.
 	loginCookie = "consul-login"
-	// plainCookie is that of earlier versions. It has the secret itself.
-	plainCookie = "consul-token"
 	// loginTime is how long a login is valid.
 	loginTime = 7 * 24 * time.Hour
 	// maxLoggedOut limits how many ended logins an agent remembers, to reject copies of their cookies.
@@ -32,29 +30,12 @@ func (r *pageRequest) findLogin() {
 		return
 	}
 	r.ended = errors.Is(err, errTooOld)
-	if c, err := r.http.Cookie(plainCookie); err == nil && c.Value != "" {
-		r.adopt(c.Value)
-	}
 }
 
 // loginID identifies a login by its cookie's nonce. The cookie must be valid.
 func (r *pageRequest) loginID() string {
 	c, _ := r.http.Cookie(r.sealer.name(loginCookie, r.http.Host))
 	return strings.Clone(c.Value[:sealedNonceEnd])
-}
-
-// adopt keeps a user logged in who has logged in to an earlier version. A token that does not exist here is that of another
-// cluster at the same host, whose cookie stays.
-func (r *pageRequest) adopt(secret string) {
-	r.secret = secret
-	_, err := r.self()
-	switch {
-	case isRefusal(err):
-		r.secret = ""
-	case err == nil:
-		r.keep(loginCookie, secret, loginTime, 0)
-		http.SetCookie(r.out, r.cookie(plainCookie, "", -1))
-	}
 }
 
 // account describes the user for the frame.

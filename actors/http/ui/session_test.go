@@ -16,6 +16,13 @@ func agentWith(api http.Handler, secret string) http.Handler {
 	return New(Config{API: api, Datacenter: "dc1", ACLs: true, Secret: func() []byte { return []byte(secret) }})
 }
 
+// loginWith returns the cookie of a user who has logged in to handler's interface with a token.
+func loginWith(token string) string {
+	s := newSealer([]byte("key"), "dc1")
+	name := s.name(loginCookie, "")
+	return name + "=" + s.seal(name, token, time.Now().Add(loginTime))
+}
+
 // cookies returns the cookies of an answer as a browser sends them.
 func cookies(got *httptest.ResponseRecorder) string {
 	var all []string
@@ -113,24 +120,6 @@ func TestCopyOfACookieEndsWithItsLogin(t *testing.T) {
 	}
 	if got := tokenAt(api, h, at, second); got != "s3cret" {
 		t.Errorf("another login with the same token has the token %q", got)
-	}
-}
-
-// TestEarlierLogin checks the cookie of earlier versions, which has the secret itself.
-func TestEarlierLogin(t *testing.T) {
-	api := cluster("web")
-	h := agentWith(api, "key")
-	got := get(h, "http://localhost:8500/ui/dc1/services", "Cookie", "consul-token=s3cret")
-	if !strings.Contains(got.Body.String(), "Logged in as web") || !strings.Contains(strings.Join(got.Header().Values("Set-Cookie"), "\n"), "consul-token=; Path=/ui/; Max-Age=0") {
-		t.Errorf("the login is lost, or stays as it was: %v", got.Header())
-	}
-	if got := tokenAt(api, h, "http://localhost:8500", cookies(got)); got != "s3cret" {
-		t.Errorf("with the new cookie, the token is %q", got)
-	}
-	api.answers["/v1/acl/token/self"] = "403 ACL not found" // it is that of another cluster
-	got = get(h, "http://localhost:8500/ui/dc1/services", "Cookie", "consul-token=s3cret")
-	if set := got.Header().Values("Set-Cookie"); len(set) > 0 || !strings.Contains(got.Body.String(), ">Log in</a>") {
-		t.Errorf("the login of another cluster: %q", set)
 	}
 }
 

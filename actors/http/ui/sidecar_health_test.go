@@ -48,7 +48,7 @@ func TestDeadSidecar(t *testing.T) {
 			"mesh/proxies":                 "down</span>|>" + id + "</th>|>web</a>|>elm</a>|The proxy is down: connection refused",
 			"nodes/elm":                    ">a</a>|the proxy is down: connection refused",
 		} {
-			text := get(h, "/ui/dc1/"+page, "Cookie", "consul-token=x").Body.String()
+			text := get(h, "/ui/dc1/"+page, "Cookie", loginWith("x")).Body.String()
 			shows(t, text, page, want)
 			if strings.Contains(text, "2 of 2") || page != "nodes/elm" && strings.Contains(text, ">"+name+"</a>") {
 				t.Errorf("%s ignores the proxy %s, or lists it as a service:\n%s", page, name, text)
@@ -172,7 +172,7 @@ func TestEmptyMeshAsksForLogin(t *testing.T) {
 				t.Errorf("%s, with permission %t:\n%s", page, allow, text)
 			}
 		}
-		shows(t, get(h, "/ui/dc1/mesh/proxies", "Cookie", "consul-token=x").Body.String(), "proxies", "Log in to see proxies|Your token lacks the agent:read permission")
+		shows(t, get(h, "/ui/dc1/mesh/proxies", "Cookie", loginWith("x")).Body.String(), "proxies", "Log in to see proxies|Your token lacks the agent:read permission")
 	}
 }
 

@@ -80,9 +80,7 @@ func (f *fakeAPI) passAllChecks() {
 	}
 }
 
-func handler(api http.Handler) http.Handler {
-	return New(Config{API: api, Datacenter: "dc1", ACLs: true})
-}
+func handler(api http.Handler) http.Handler { return agentWith(api, "key") }
 
 // get requests a page. headers has names and values in turn.
 func get(h http.Handler, target string, headers ...string) *httptest.ResponseRecorder {
@@ -164,7 +162,7 @@ func TestProbeIsNotRedirected(t *testing.T) {
 func TestHostileTexts(t *testing.T) {
 	h := handler(cluster(hostile))
 	for _, target := range []string{"/ui/dc1/services", "/ui/dc1/services/" + url.PathEscape(hostile) + "/instances", "/ui/dc1/services/" + url.PathEscape(hostile) + "/tags", "/ui/dc1/nodes", "/ui/dc1/" + url.PathEscape(hostile), "/ui/dc1/services?filter=" + url.QueryEscape(hostile)} {
-		got := get(h, target, "Cookie", "consul-token=x").Body.String()
+		got := get(h, target, "Cookie", loginWith("x")).Body.String()
 		if strings.Contains(got, "<script>") || strings.Contains(got, "<img src=x") || strings.Contains(got, `"'>`) {
 			t.Errorf("%s has markup of a user:\n%s", target, got)
 		}
@@ -192,7 +190,7 @@ func TestCaller(t *testing.T) {
 	api := cluster("web")
 	r := httptest.NewRequest(http.MethodGet, "/ui/dc2/services", nil)
 	r.RemoteAddr = "10.9.8.7:6"
-	send(handler(api), r, "Cookie", "consul-token=secret")
+	send(handler(api), r, "Cookie", loginWith("secret"))
 	if len(api.asked) == 0 {
 		t.Fatal("the page has asked for nothing")
 	}

@@ -66,7 +66,7 @@ func TestKeyBackupsWithACLs(t *testing.T) {
 	}{{"", "", false}, {"", "app/", false}, {app.SecretID, "other/", false}, {app.SecretID, "", false}, {app.SecretID, "app/", true}, {root, "other/", true}} {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+a.HTTPAddr+"/ui/dc1/kv/"+tt.prefix+"?do=export", nil)
 		agenttest.Check(t, err)
-		request.Header.Set("Cookie", "consul-token="+tt.token)
+		request.Header.Set("Cookie", a.WebLogin(tt.token))
 		response, err := a.HTTPClient().Do(request)
 		agenttest.Check(t, err)
 		body, err := io.ReadAll(response.Body)

@@ -24,10 +24,10 @@ func TestReadOnly(t *testing.T) {
 	t.Parallel()
 	a := start(t, "-hcl", accessControl+` ui_config { read_only = true }`)
 	fill(t, a)
-	kinds := newKinds(t)
+	kinds, login := newKinds(t), a.WebLogin(management)
 	queue := []string{"/ui/dc1/services"}
 	for n := 0; n < len(queue); n++ {
-		text := read(t, a.HTTPClient(), "http://"+a.HTTPAddr+queue[n])
+		text := read(t, a.HTTPClient(), "http://"+a.HTTPAddr+queue[n], login)
 		for _, form := range anyForm.FindAllString(text, -1) {
 			if strings.Contains(form, "<button") && !ofFrame.MatchString(form) {
 				t.Errorf("%s offers a change: %s", queue[n], form)
@@ -46,13 +46,13 @@ func TestReadOnly(t *testing.T) {
 }
 
 // read returns a page, or nothing if the address is that of a file or a stream.
-func read(t *testing.T, client *http.Client, address string) string {
+func read(t *testing.T, client *http.Client, address, login string) string {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Header.Set("Cookie", "consul-token="+management)
+	r.Header.Set("Cookie", login)
 	response, err := client.Do(r)
 	if err != nil {
 		t.Fatal(err)

@@ -32,6 +32,7 @@ type cluster struct {
 	server, client *agenttest.Agent
 	http           *http.Client
 	root           string // the management token
+	login          string // the cookie of the caller whose pages are being read
 	dir, logs      string
 	ports          []int // for the configuration files
 
@@ -109,7 +110,7 @@ func (c *cluster) send(method, address, token string, body any) (status int, hea
 	c.must(err)
 	if token != "" {
 		r.Header.Set("X-Consul-Token", token)
-		r.AddCookie(&http.Cookie{Name: "consul-token", Value: token})
+		r.Header.Set("Cookie", c.login)
 	}
 	resp, err := c.http.Do(r)
 	if err != nil {

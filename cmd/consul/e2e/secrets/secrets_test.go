@@ -213,6 +213,7 @@ var (
 
 // readPages opens every page of the page table, and follows all links.
 func (c *cluster) readPages(caller, token string) {
+	c.login = c.server.WebLogin(token)
 	var queue []string
 	for _, page := range pagePattern.FindAllStringSubmatch(c.file("../../../../actors/http/ui/pages.go"), -1) {
 		queue = append(queue, "/ui/dc1/"+placeholder.ReplaceAllString(page[1], "web"))
