@@ -150,17 +150,18 @@ func byName[T any](list []T, name func(T) string) {
 	slices.SortStableFunc(list, func(a, b T) int { return cmp.Compare(strings.ToLower(name(a)), strings.ToLower(name(b))) })
 }
 
-// unchanged returns a problem if somebody else has changed an object since the user began to edit it. version
-// and text are those of now. The form has the old version in the field "index".
-func (r *pageRequest) unchanged(version, what, text string) error {
+// checkVersion returns a conflict unless the form's field "index" has the current version. The form then comes back with that version.
+// changed says what has changed, and current shows the content that the form would overwrite, if any.
+func (r *pageRequest) checkVersion(version, changed, current string) error {
 	if r.http.PostForm.Get("index") == version {
 		return nil
 	}
-	r.http.PostForm.Set("index", version) // the user sees now what there is
-	return &Problem{
-		Status: http.StatusConflict, Title: "Edit conflict", Text: "The " + what + " has changed since you opened it. Nothing was saved, and what you typed is still below.",
-		Remedy: "This is the current version. Save again to overwrite it:", Code: text,
+	r.http.PostForm.Set("index", version)
+	remedy := "Your request was not applied. Submit it again if you still want it."
+	if current != "" {
+		remedy += " This is the current version:"
 	}
+	return &Problem{Status: http.StatusConflict, Title: "Edit conflict", Text: changed, Remedy: remedy, Code: current}
 }
 
 // version returns the version of an object for the forms that change it.

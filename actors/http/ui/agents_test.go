@@ -256,7 +256,7 @@ func TestAgent(t *testing.T) {
 	}
 
 	api.answers["/v1/agent/maintenance"] = true
-	if got := post(h, "/ui/dc1/agent", url.Values{"enable": {"true"}, "reason": {"new disks"}}); got.Header().Get("Location") != "/ui/dc1/agent" {
+	if got := post(h, "/ui/dc1/agent", url.Values{"index": {"none"}, "enable": {"true"}, "reason": {"new disks"}}); got.Header().Get("Location") != "/ui/dc1/agent" {
 		t.Errorf("beginning the maintenance: %d %s", got.Code, got.Body)
 	}
 	if last := api.asked[len(api.asked)-1].URL.Query(); last.Get("enable") != "true" || last.Get("reason") != "new disks" {

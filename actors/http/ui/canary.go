@@ -3,7 +3,6 @@ package ui
 import (
 	"cmp"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -145,8 +144,8 @@ func (r *pageRequest) endCanary(service, keep string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if r.http.PostForm.Get("index") != plan.Digest() {
-		return "", &Problem{Status: http.StatusConflict, Title: "Edit conflict", Text: "The config entries have changed. Nothing was saved.", Remedy: "Check the new preview below."}
+	if err := r.checkVersion(plan.Digest(), "The config entries have changed. Check the new preview below.", ""); err != nil {
+		return "", err
 	}
 	if err := r.applyChanges(plan.Changes, "The canary was not ended"); err != nil {
 		return "", err

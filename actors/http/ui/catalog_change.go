@@ -9,16 +9,6 @@ import (
 // versionOfTexts returns the version of something that has no index of its own.
 func versionOfTexts(texts ...string) string { return valueDigest(fmt.Sprintf("%q", texts)) }
 
-// checkShown returns a conflict if a form was rendered for a different version. The form then comes back with the current version, below
-// the text now, which describes it.
-func (r *pageRequest) checkShown(version, subject, now string) error {
-	if r.Typed("index", version) == version {
-		return nil
-	}
-	r.http.PostForm.Set("index", version)
-	return &Problem{Status: http.StatusConflict, Title: subject + " has changed", Text: now, Remedy: "Your request was not applied. Submit it again if you still want it."}
-}
-
 // writeHere sends a change to the agent that serves the page. Without a leader, the agent applies it and then waits a few seconds for the
 // catalog, so the page's timeout would report a success as a failure.
 func (r *pageRequest) writeHere(path, id string, params ...string) error {

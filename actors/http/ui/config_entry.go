@@ -157,7 +157,7 @@ func (r *pageRequest) changedEntry(kind, name string) error {
 	if err != nil {
 		return err
 	}
-	if err := r.unchanged(version(index), "entry", text); err != nil {
+	if err := r.checkVersion(version(index), "The entry has changed since you opened it.", text); err != nil {
 		return err
 	}
 	return &Problem{

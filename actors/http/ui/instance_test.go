@@ -49,7 +49,11 @@ func TestInstanceChanges(t *testing.T) {
 		}
 		api.answers["/v1/internal/ui/node/web"] = &wire.NodeInfo{Node: "web", Services: []*wire.NodeService{{ID: "b", Service: "web"}}}
 		h, sent := recorded(api)
-		got := post(h, "/ui/dc1/services/web/instances/"+tt.page, nil)
+		page := "/ui/dc1/services/web/instances/" + tt.page
+		if got := post(h, page, nil); got.Code != http.StatusConflict || *sent != "" {
+			t.Errorf("%s without a version: status %d, and the API got %q", tt.page, got.Code, *sent)
+		}
+		got := post(h, page, withVersion(h, page, nil))
 		if want := "/ui/dc1/services/web/instances"; got.Code != http.StatusSeeOther || got.Header().Get("Location") != want {
 			t.Errorf("%s: %d to %q, want %q: %s", tt.page, got.Code, got.Header().Get("Location"), want, got.Body)
 		}

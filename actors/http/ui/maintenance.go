@@ -215,7 +215,7 @@ func (r *pageRequest) checkMaintenance(u upkeep) error {
 	if !u.End.IsZero() {
 		now += " It ends on " + day(u.End) + "."
 	}
-	return r.checkShown(u.Version(), "The maintenance of "+u.Name(), now)
+	return r.checkVersion(u.Version(), "The maintenance of "+u.Name()+" has changed. "+now, "")
 }
 
 // editedReason returns the stored reason if the user has not edited it, because an input field drops line breaks.

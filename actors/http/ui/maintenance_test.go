@@ -17,7 +17,7 @@ func TestMaintenanceOfAnyNode(t *testing.T) {
 	h, sent := recorded(api)
 	shows(t, get(h, "/ui/dc1/services/web/instances/web/b").Body.String(), "an instance", ofInstance+`">Take out of service`)
 	shows(t, get(h, ofNode).Body.String(), "the form", `Take web out of service|No usable instance would be left|>web</a>|in 2 hours`)
-	post(h, ofInstance, url.Values{"enable": {"true"}, "reason": {"a b"}, "duration": {"2h"}})
+	post(h, ofInstance, url.Values{"index": {"none"}, "enable": {"true"}, "reason": {"a b"}, "duration": {"2h"}})
 	shows(t, *sent, "a beginning", `PUT /v1/catalog/maintenance/web?|duration=2h|enable=true|reason=a+b|service=b`)
 
 	check := wire.MaintenanceCheck("b", hostile)
@@ -31,8 +31,8 @@ func TestMaintenanceOfAnyNode(t *testing.T) {
 	shows(t, get(h, ofInstance).Body.String(), "its form", `Change the maintenance of b|in 3 hours, as before`)
 
 	api.answers["/v1/catalog/maintenance/web"], api.answers["/v1/agent/maintenance"] = "500 rpc: can't find method Catalog.Maintenance", true
-	shows(t, post(h, ofNode, url.Values{"enable": {"true"}}).Body.String(), "with Consul's servers", `The servers do not support this`)
+	shows(t, post(h, ofNode, url.Values{"index": {"none"}, "enable": {"true"}}).Body.String(), "with Consul's servers", `The servers do not support this`)
 	at("web", api)
-	post(h, ofNode, url.Values{"enable": {"true"}})
+	post(h, ofNode, url.Values{"index": {"none"}, "enable": {"true"}})
 	shows(t, *sent, "its own node, with Consul's servers", `PUT /v1/agent/maintenance?|enable=true`)
 }

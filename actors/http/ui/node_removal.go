@@ -55,7 +55,7 @@ func deregister(r *pageRequest) (string, error) {
 	node, id := r.maintained()
 	shown, err := r.deregistration()
 	if err == nil {
-		err = r.checkShown(shown.Version, shown.Name, "Its registration differs from the one that you saw.")
+		err = r.checkVersion(shown.Version, "The registration of "+shown.Name+" has changed since you opened this page.", "")
 	}
 	switch {
 	case err != nil:

@@ -111,8 +111,8 @@ func deletePeering(r *pageRequest) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if r.http.PostFormValue("index") != p.ID {
-		return "", &Problem{Status: http.StatusConflict, Title: "Edit conflict", Text: "The peering was replaced by a new one with the same name. Nothing was deleted."}
+	if err := r.checkVersion(p.ID, "The peering was replaced by a new one with the same name.", ""); err != nil {
+		return "", err
 	}
 	if err := r.write(http.MethodDelete, nil, nil, "/v1/peering/", p.Name); err != nil {
 		return "", refused(err, "The peering was not deleted")

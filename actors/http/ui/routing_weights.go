@@ -87,7 +87,7 @@ func saveWeights(r *pageRequest) (string, error) {
 	}
 	was := newWeightsForm(e)
 	was.reorder(r.http.PostForm)
-	if err := r.unchanged(was.Version, "splitter", was.String()); err != nil {
+	if err := r.checkVersion(was.Version, "The splitter has changed since you opened it.", was.String()); err != nil {
 		return "", err
 	}
 	sum := 0.0

@@ -165,7 +165,7 @@ func TestPeeringPages(t *testing.T) {
 	t.Run("delete", func(t *testing.T) {
 		west.shows(t, "peers/east/delete", "and stops exporting 0 services", "mesh calls between the two clusters then fail")
 		east.shows(t, "peers/west/delete", "The exports to west (*) are kept", "next peering with this name")
-		east.submit(t, "peers/west/delete", "index=another", 409, "Nothing was deleted")
+		east.submit(t, "peers/west/delete", "index=another", 409, "replaced by a new one", "was not applied")
 		east.submit(t, "peers/west/delete", "", 200, "Deleted the peering")
 	})
 	west.AwaitPeering("east", api.PeeringStateTerminated)
