@@ -77,7 +77,7 @@ func (u routingUI) get(page string) *httptest.ResponseRecorder {
 	return call(u.api, "GET", "/ui/dc1/"+page, "")
 }
 
-var hiddenOrConfirm = regexp.MustCompile(`(?:type="hidden"|<button) name="(index|target|confirm)" value="([^"]*)"`)
+var hiddenOrConfirm = regexp.MustCompile(`(?:type="hidden"|<button) name="(index|confirm)" value="([^"]*)"`)
 
 // post submits fields, as names and values in turn, together with the version and the confirmation on a page.
 func (u routingUI) post(page string, shown *httptest.ResponseRecorder, fields ...string) *httptest.ResponseRecorder {
@@ -211,7 +211,7 @@ func TestUIWeightsWarnBeforeTheWrite(t *testing.T) {
 	u := newRoutingUI(t, "1", "2")
 	u.write(webIsHTTP, webSubsets, fmt.Sprintf(webSplit, 90, 10))
 	save := func(shown *httptest.ResponseRecorder, v1, v2 string) *httptest.ResponseRecorder {
-		return u.post(webRouting, shown, "weight-0", v1, "weight-1", v2)
+		return u.post(webRouting, shown, "weight-web/v1", v1, "weight-web/v2", v2)
 	}
 	u.want(save(u.get(webRouting), "80", "20"), http.StatusSeeOther)
 	u.register("n1", `"Check": {"CheckID": "_node_maintenance", "Name": "m", "Status": "critical"}`)
@@ -235,8 +235,13 @@ func TestUIWeightsStayWithTheirTargets(t *testing.T) {
 	u.write(webIsHTTP, webSubsets, fmt.Sprintf(webSplit, 90, 10))
 	shown := u.get(webRouting)
 	u.write(`{"Kind": "service-splitter", "Name": "web", "Splits": [{"Weight": 5, "ServiceSubset": "v2"}, {"Weight": 95, "ServiceSubset": "v1"}]}`)
-	conflict := u.post(webRouting, shown, "weight-0", "70", "weight-1", "30")
+	conflict := u.post(webRouting, shown, "weight-web/v1", "70", "weight-web/v2", "30")
 	u.want(conflict, http.StatusConflict, `value="30" aria-label="Share of v2"`)
+
+	u.write(`{"Kind": "service-splitter", "Name": "web", "Splits": [{"Weight": 50, "ServiceSubset": "v1"},
+		{"Weight": 50, "ServiceSubset": "v1", "RequestHeaders": {"Set": {"a": "b"}}}]}`)
+	u.want(u.post(webRouting, u.get(webRouting), "weight-web/v1", "70", "weight-web/v1+", "30"), http.StatusSeeOther)
+	u.want(u.entry("service-splitter/web"), http.StatusOK, `"Weight":70,"ServiceSubset":"v1"}`, `"Weight":30,"ServiceSubset":"v1","RequestHeaders"`)
 }
 
 func TestUIEndsACanaryDespiteABrokenRoute(t *testing.T) {

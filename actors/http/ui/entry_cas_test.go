@@ -32,7 +32,7 @@ func TestEntryChangesInSecondary(t *testing.T) {
 					fmt.Fprintf(w, entry, "a", 5)
 				}
 			})
-			form := url.Values{"index": {tt.index}, "text": {fmt.Sprintf(entry, "c", 0)}, "weight-0": {"90"}, "weight-1": {"10"}, "confirm": {"90 % web, 10 % a"}}
+			form := url.Values{"index": {tt.index}, "text": {fmt.Sprintf(entry, "c", 0)}, "weight-web": {"90"}, "weight-a": {"10"}, "confirm": {"90 % web, 10 % a"}}
 			got := post(New(Config{API: api, Datacenter: "dc2", PrimaryDatacenter: func() string { return "dc1" }}), "/ui/dc2/"+path, form)
 			if got.Code != tt.status || written != (tt.status == http.StatusSeeOther) {
 				t.Errorf("%s, %s: status %d, written: %t", path, name, got.Code, written)

@@ -3,10 +3,10 @@ package ui
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +22,7 @@ type weightsForm struct {
 	Splits  []weightField
 }
 
+// weightField is named after its target, so that a typed weight keeps its target if another client reorders the splits.
 type weightField struct {
 	Field, Title, Weight string
 	Subset               string // empty: the split does not lead to one of the service's own subsets
@@ -29,9 +30,12 @@ type weightField struct {
 
 func newWeightsForm(e *api.ServiceSplitterConfigEntry) *weightsForm {
 	form := &weightsForm{Version: version(e.ModifyIndex)}
-	for i, s := range e.Splits {
+	for _, s := range e.Splits {
 		t := target{Service: cmp.Or(s.Service, e.Name), ServiceSubset: s.ServiceSubset}
-		field := weightField{Field: weightName(i), Title: t.title(e.Name), Weight: fmt.Sprint(s.Weight)}
+		field := weightField{Field: "weight-" + path.Join(url.PathEscape(t.Service), t.ServiceSubset), Title: t.title(e.Name), Weight: fmt.Sprint(s.Weight)}
+		for slices.ContainsFunc(form.Splits, func(f weightField) bool { return f.Field == field.Field }) {
+			field.Field += "+" // splits with different headers may have the same target
+		}
 		if t.Service == e.Name {
 			field.Subset = s.ServiceSubset
 		}
@@ -54,22 +58,6 @@ func (f *weightsForm) IsCanary() bool {
 	return f != nil && !slices.ContainsFunc(f.Splits, func(s weightField) bool { return s.Subset == "" })
 }
 
-// reorder moves the submitted weights to the positions that their targets have now. Those of new targets remain as they are stored.
-func (f *weightsForm) reorder(form url.Values) {
-	seen, typed := form["target"], maps.Clone(form)
-	for i, s := range f.Splits {
-		switch at := slices.Index(seen, s.Title); {
-		case seen == nil, i < len(seen) && seen[i] == s.Title:
-		case at < 0:
-			form.Set(s.Field, s.Weight)
-		default:
-			form.Set(s.Field, typed.Get(weightName(at)))
-		}
-	}
-}
-
-func weightName(position int) string { return "weight-" + strconv.Itoa(position) }
-
 // weights returns the form for the splitter of a service, or nil if it has none.
 func (r *pageRequest) weights(service string) *weightsForm {
 	e := new(api.ServiceSplitterConfigEntry)
@@ -86,7 +74,6 @@ func saveWeights(r *pageRequest) (string, error) {
 		return "", err
 	}
 	was := newWeightsForm(e)
-	was.reorder(r.http.PostForm)
 	if err := r.checkVersion(was.Version, "The splitter has changed since you opened it.", was.String()); err != nil {
 		return "", err
 	}

@@ -77,7 +77,7 @@ func TestTrafficPages(t *testing.T) {
 				`|Inbound requests|in total|<dd>10</dd>|total from 9 to 9, highest at 23:59 UTC|<dd>11 ms|>cron</a>|1 req/s|3,600|100 ms|>gate</a>|32,400|Total|36,000|11 ms|22 ms|33 ms` +
 				`|Outbound requests|to tax|17% failed|7,200|20 <small>(0.3%)|Outbound TCP connections|1 conn/s|3.6 MB|18 MB`,
 			"services/NAME/traffic?period=5m&caller=gate&values=1": `aria-current="true">5 minutes|from gate|<dd>9</dd>|<dd>10 ms|2,700|23:59:00|9 req/s|540`,
-			"services/NAME/routing":                                `Traffic and weights|>db</th>|>v1</th>|90%|10%|Share of requests|10%|90%|1 conn/s|9 req/s|p99|–|30 ms|name="weight-0"`,
+			"services/NAME/routing":                                `Traffic and weights|>db</th>|>v1</th>|90%|10%|Share of requests|10%|90%|1 conn/s|9 req/s|p99|–|30 ms|id="weight-0"`,
 		}
 		for target, want := range pages {
 			shows(t, get(handler(healthyShop("web")), "/ui/dc1/"+strings.ReplaceAll(target, "NAME", "web")).Body.String(), target, want)
@@ -109,7 +109,7 @@ func TestUnmeasuredTrafficIsNotZero(t *testing.T) {
 		page, want string
 	}{
 		{cluster("web"), "traffic", "Not measured.|HashiCorp Consul"},
-		{withMesh(cluster("web"), "web"), "routing", `Traffic is not measured.|name="weight-0"`},
+		{withMesh(cluster("web"), "web"), "routing", `Traffic is not measured.|id="weight-0"`},
 		{measuredAPI{cluster("web"), func(time.Duration) telemetry.Summary { return telemetry.Summary{} }}, "traffic", "Not measured.|web has no proxy"},
 		{covered(0), "traffic", "0 of 1 proxy|Not measured."},
 		{covered(1), "traffic", "1 of 1 proxy|No traffic"},

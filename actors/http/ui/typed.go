@@ -18,7 +18,7 @@ type typedField struct {
 }
 
 // unseen lists the fields that the user does not type. In the ACL forms, they are selections whose values are IDs.
-var unseen = []string{"index", "count", "seen", "hex", "crlf", "anyway", "base", "merge", "minify", "version", "access", "resource", "move", "enable", "policy", "role", "local", "type", "locality", "action", "by", "target"}
+var unseen = []string{"index", "count", "seen", "hex", "crlf", "anyway", "base", "merge", "minify", "version", "access", "resource", "move", "enable", "policy", "role", "local", "type", "locality", "action", "by"}
 
 // retype shows the user's input in a generic form if the original page cannot be rendered. The form has the same URL and fields, so it can
 // be resubmitted.
