@@ -15,7 +15,7 @@ var (
 
 	// ErrCrashed is returned when the actor failed while it handled the request.
 	// Whether the request took effect is unknown.
-	ErrCrashed = errors.New("an actor of this agent failed on the request and is restarting; whether the request took effect is unknown")
+	ErrCrashed = wire.NewError("an actor of this agent failed on the request and is restarting; whether the request took effect is unknown")
 
 	// ErrNoLeader is returned when a request needs the leader and none is known.
 	// Clients match the text.
@@ -30,10 +30,10 @@ var (
 
 	// ErrLeadershipLost is returned when the server loses leadership while it commits
 	// a write. Whether the write took effect is unknown.
-	ErrLeadershipLost = errors.New("leadership lost while committing log")
+	ErrLeadershipLost = wire.NewError("leadership lost while committing log")
 
 	// ErrOutcomeUnknown is returned when a write was sent to a server, and no valid response came.
-	ErrOutcomeUnknown = errors.New("the server has not answered; whether the request took effect is unknown")
+	ErrOutcomeUnknown = wire.NewError("the server has not answered; whether the request took effect is unknown")
 
 	// ErrOverloaded is returned when an actor has too many requests in flight. The
 	// request had no effect.

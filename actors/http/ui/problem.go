@@ -75,9 +75,9 @@ var (
 )
 
 // uncertain are the errors after which a write may have taken effect. The last ones are those of Consul's connections.
-var uncertain = []string{
-	messages.ErrOutcomeUnknown.Error(), messages.ErrLeadershipLost.Error(), messages.ErrCrashed.Error(), timedOut, context.DeadlineExceeded.Error(),
-	"EOF", "stream closed", "i/o deadline reached",
+var uncertain = []error{
+	messages.ErrOutcomeUnknown, messages.ErrLeadershipLost, messages.ErrCrashed, wire.NewError(timedOut), wire.NewError(context.DeadlineExceeded.Error()),
+	wire.NewError("EOF"), wire.NewError("stream closed"), wire.NewError("i/o deadline reached"),
 }
 
 // known are the errors of the API with a remedy. The first match counts.
@@ -130,7 +130,7 @@ func explain(err error) *Problem {
 		return &Problem{Status: http.StatusInternalServerError, Title: "The request failed", Text: err.Error()}
 	}
 	writes := e.method != http.MethodGet && e.status >= http.StatusInternalServerError
-	if writes && slices.ContainsFunc(uncertain, func(text string) bool { return errors.Is(e, wire.NewError(text)) }) {
+	if writes && slices.ContainsFunc(uncertain, func(target error) bool { return errors.Is(e, target) }) {
 		return &Problem{
 			Status: http.StatusServiceUnavailable, Title: "The change may or may not have been applied", Text: e.text,
 			Remedy: "Check in another window, or repeat the change here.",
@@ -160,9 +160,7 @@ func explain(err error) *Problem {
 		p.Title, p.Text = "Not found", "It does not exist, or you lack permission to read it."
 	case e.status == http.StatusTooManyRequests, e.status == http.StatusServiceUnavailable, errors.Is(e, messages.ErrUnavailable):
 		p.Title, p.Remedy = "The agent is temporarily unavailable", "Try again in a moment."
-	case writes: // like Consul's, the API has status 500 for most invalid input
-		p.Status = http.StatusUnprocessableEntity
-	case e.status >= http.StatusInternalServerError:
+	case e.status >= http.StatusInternalServerError && !writes: // like Consul's, the API also has status 500 for most invalid input
 		p.Title = "Internal agent error"
 	}
 	return p

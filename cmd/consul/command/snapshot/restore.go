@@ -126,15 +126,9 @@ func (c *snapshotRestoreCommand) Run(args []string) int {
 	return 0
 }
 
-// These match the agent's errors in a response.
-var (
-	errLeadershipLost = wire.NewError(messages.ErrLeadershipLost.Error())
-	errOutcomeUnknown = wire.NewError(messages.ErrOutcomeUnknown.Error())
-)
-
 // unknownOutcomeAdvice returns a line to add to the error of a restore that the servers may still apply, and "" for any other error.
 func unknownOutcomeAdvice(ctx context.Context, err error) string {
-	if ctx.Err() == nil && !errors.Is(err, io.EOF) && !wire.Matches(err, errLeadershipLost) && !wire.Matches(err, errOutcomeUnknown) {
+	if ctx.Err() == nil && !errors.Is(err, io.EOF) && !wire.Matches(err, messages.ErrLeadershipLost) && !wire.Matches(err, messages.ErrOutcomeUnknown) {
 		return ""
 	}
 	return "\nThe restore may have taken effect, or may still do so and discard later writes. If `consul status` shows a stalled " +
