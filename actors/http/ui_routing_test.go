@@ -177,17 +177,6 @@ func TestUICanaryIsValidatedAsAWhole(t *testing.T) {
 	u.want(u.preview(), http.StatusOK, "Start the canary", "Requests that match route 1 will go to v1 (", "All other requests will go to v1 with 50 %")
 }
 
-// TestUnchangedIngressEntry writes a gateway's entry again after the service behind its TCP listener has become HTTP, which Consul accepts.
-func TestUnchangedIngressEntry(t *testing.T) {
-	const ingress = `{"Kind": "ingress-gateway", "Name": "edge", "Listeners": [{"Port": %d, "Services": [{"Name": "web"}]}]}`
-	u := newRoutingUI(t)
-	u.write(fmt.Sprintf(ingress, 1), webIsHTTP)
-	u.want(call(u.api, "PUT", "/v1/config", fmt.Sprintf(ingress, 1)), http.StatusOK, "true")
-	u.want(call(u.api, "PUT", "/v1/config?cas=0", fmt.Sprintf(ingress, 1)), http.StatusOK, "false")
-	u.want(call(u.api, "PUT", "/v1/config", fmt.Sprintf(ingress, 2)), http.StatusInternalServerError, "does not match defined listener protocol")
-	u.write(`{"Kind": "service-defaults", "Name": "web", "Protocol": "tcp"}`, fmt.Sprintf(ingress, 2))
-}
-
 func TestUIDeletionSaysWhatHappens(t *testing.T) {
 	u := newRoutingUI(t, "1", "2")
 	u.write(webIsHTTP, webSubsets, fmt.Sprintf(webSplit, 100, 0), `{"Kind": "exported-services", "Name": "default"}`, `{"Kind": "ingress-gateway", "Name": "edge"}`,

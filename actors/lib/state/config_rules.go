@@ -1,9 +1,7 @@
 package state
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
@@ -135,21 +133,6 @@ func (q *Queries) AdmitConfigEntry(r *wire.ConfigEntryRequest, withConsul bool) 
 		return cmp.Or(q.checkConfigEntry(kind, name, next, existing, wire.OwnChainRules), distant)
 	}
 	return nil
-}
-
-// RepeatsMismatchedIngress reports whether a request writes an ingress gateway's entry again, unchanged, after a service behind a TCP
-// listener has become HTTP. The servers would reject that log entry. Like Consul's, the leader reports success without proposing it.
-func (q *Queries) RepeatsMismatchedIngress(r *wire.ConfigEntryRequest) bool {
-	e, isIngress := r.Entry.(*api.IngressGatewayConfigEntry)
-	was := discoverychain.Find[*api.IngressGatewayConfigEntry](q.findEntry, api.IngressGateway, r.Entry.GetName())
-	if !isIngress || was == nil || r.Op == wire.ConfigEntryUpsertCAS && e.ModifyIndex != was.ModifyIndex {
-		return false
-	}
-	next := *e
-	next.CreateIndex, next.ModifyIndex = was.CreateIndex, was.ModifyIndex
-	a, _ := json.Marshal(&next) // the entries have only plain fields
-	b, _ := json.Marshal(was)
-	return bytes.Equal(a, b) && q.checkConfigEntry(api.IngressGateway, e.Name, e, was, wire.OwnChainRules) != nil
 }
 
 // checkDistantChains returns an error if the write breaks a working chain that passes its service at any distance. When servers apply

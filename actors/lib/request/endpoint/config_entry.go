@@ -109,9 +109,6 @@ func prepareEntry(env *Env, args *wire.ConfigEntryRequest, reply *bool) (bool, e
 			return false, err
 		}
 	}
-	if *reply = env.View.RepeatsMismatchedIngress(args); *reply {
-		return false, nil
-	}
 	err := cmp.Or(admitEntry(env, args.Entry), env.View.AdmitConfigEntry(args, env.withConsul()))
 	return err == nil, err
 }
