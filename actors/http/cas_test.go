@@ -119,7 +119,8 @@ func TestConcurrentCAS(t *testing.T) {
 	}
 }
 
-// TestCASIsNeverIgnored checks the servers that cannot compare the index: older ones, Consul's, and those of a secondary datacenter.
+// TestCASIsNeverIgnored checks that ?cas fails if the server cannot compare the index: it is too old, runs Consul, or is in a secondary
+// datacenter.
 func TestCASIsNeverIgnored(t *testing.T) {
 	s := newTestAgent(t)
 	objects := casObjects(t, s.withACLs(t))

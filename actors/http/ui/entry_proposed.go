@@ -21,7 +21,7 @@ const maxProposed = 200
 
 var errTooManyEntries = errors.New("too many config entries")
 
-// proposedEntries are the config entries as they would be after a change. Those that the change leaves alone are read on demand.
+// proposedEntries holds the config entries as they would be after a change. Unchanged entries are read on demand.
 type proposedEntries struct {
 	r       *pageRequest
 	known   map[string]wire.ConfigEntry // by entryKey; nil: the entry does not exist

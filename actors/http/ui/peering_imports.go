@@ -58,7 +58,7 @@ func (r *pageRequest) imports() (all []*importedService, known bool) {
 	return all, len(all) > 0 || !r.hidden && (!r.ui.cfg.ACLs || r.secret != "")
 }
 
-// importsFrom returns the services of one peer, including those that it exports without instances.
+// importsFrom returns the services imported from a peer, even if they have no instances.
 func (r *pageRequest) importsFrom(p *peering) []*importedService {
 	all, known := r.imports()
 	all = slices.DeleteFunc(all, func(s *importedService) bool { return s.PeerName != p.Name })

@@ -76,7 +76,7 @@ func (p peerPages) shows(t *testing.T, page string, wants ...string) {
 	wantPeerTexts(t, page, text, wants)
 }
 
-// wantPeerTexts checks that a page contains texts, and lacks those that begin with an exclamation mark.
+// wantPeerTexts checks that a page contains each string in wants. A string with the prefix "!" must be absent.
 func wantPeerTexts(t *testing.T, page, text string, wants []string) {
 	t.Helper()
 	for _, want := range wants {

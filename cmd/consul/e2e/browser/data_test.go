@@ -21,8 +21,8 @@ const (
 // long is a name without a place to break it.
 const long = "a-service-with-a-name-that-is-longer-than-any-screen-of-a-phone-is-wide"
 
-// fill stores something for each kind of page. It returns the addresses of a token and a policy that can be
-// changed, unlike those that a cluster has from the beginning, of a node without an agent, and of a splitter.
+// fill creates test data for every kind of page. It returns the page URLs of an editable token, an editable policy, an external node
+// and a splitter.
 func fill(t *testing.T, a *agenttest.Agent) []string {
 	t.Helper()
 	client := a.Manager()
