@@ -96,6 +96,7 @@ var openRoutes = []string{
 	"PUT /v1/acl/bootstrap", "GET /v1/acl/replication", "GET /v1/acl/token/self", "POST /v1/internal/acl/authorize",
 	"POST /v1/acl/login", "POST /v1/acl/logout",
 	"POST /v1/acl/oidc/auth-url", "POST /v1/acl/oidc/callback", "GET /v1/internal/ui/oidc-auth-methods",
+	"GET /v1/internal/ui/logout/", "PUT /v1/internal/ui/logout/",
 	"GET /v1/openapi.json", "GET /", "HEAD /", "GET /robots.txt",
 }
 
@@ -107,7 +108,7 @@ var openMethods = []string{
 	"Catalog.ListDatacenters", "Coordinate.ListDatacenters", "ConnectCA.Roots",
 	// The secret of a token is proof enough to read it, and what it links to.
 	"ACL.TokenRead", "ACL.PolicyResolve", "ACL.RoleResolve", "ACL.Authorize", "ACL.BootstrapTokens", "ACL.ReplicationStatus",
-	"ACL.Login", "ACL.Logout", "ACL.OIDCAuthURL", "ACL.OIDCCallback", "ACL.OIDCMethods",
+	"ACL.Login", "ACL.Logout", "ACL.OIDCAuthURL", "ACL.OIDCCallback", "ACL.OIDCMethods", "ACL.WebLogout", "ACL.WebLogoutRead",
 	wire.AutoConfigMethod, // a JWT is the proof
 }
 
@@ -380,6 +381,8 @@ func routeRequests(ids map[string]string) map[string]routeRequest {
 		"POST /v1/acl/oidc/auth-url":             {body: `{"AuthMethod": "m"}`},
 		"POST /v1/acl/oidc/callback":             {body: `{"AuthMethod": "m"}`},
 		"GET /v1/internal/ui/oidc-auth-methods":  {},
+		"GET /v1/internal/ui/logout/":            {rest: "0123456789abcdef"},
+		"PUT /v1/internal/ui/logout/":            {rest: "0123456789abcdef"},
 		"POST /v1/acl/logout":                    {},
 		"GET /v1/acl/templated-policies":         {},
 		"GET /v1/acl/templated-policy/name/":     {rest: "builtin/dns"},

@@ -108,4 +108,23 @@ var (
 			return nil
 		},
 	}.handle
+
+	webLogout = aclChange[wire.WebLogoutRequest, bool]{
+		method: &endpoint.WebLogout,
+		args: func(r *request, args *wire.WebLogoutRequest) error {
+			args.Datacenter, args.Login = r.datacenter(), r.pathSuffix
+			return nil
+		},
+	}.handle
+
+	webLogoutRead = query[wire.KeyRequest, wire.WebLogoutResponse]{
+		read: endpoint.WebLogoutRead,
+		args: func(r *request, args *wire.KeyRequest) error {
+			args.Datacenter, args.Key = r.datacenter(), r.pathSuffix
+			return r.needSuffix("login ID")
+		},
+		show: func(_ *request, reply *wire.WebLogoutResponse) (*answer, error) {
+			return jsonAnswer(reply.LoggedOut), nil
+		},
+	}.handle
 )

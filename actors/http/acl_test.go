@@ -128,6 +128,11 @@ func TestACLRoutes(t *testing.T) {
 		{"PUT /v1/acl/bootstrap", `{"BootstrapSecret": "` + fixed + `"}`, `200 {"ID":"` + fixed + `","AccessorID":"$8","SecretID":"` + fixed + `",` +
 			`"Description":"Bootstrap Token (Global Management)","Policies":[{"ID":"00000000-0000-0000-0000-000000000001","Name":"global-management"}],"Local":false}`},
 		{"PUT /v1/acl/bootstrap", "", "403 Permission denied: ACL bootstrap no longer allowed (reset index: 13)"},
+
+		{"PUT /v1/internal/ui/logout/0123456789abcdef?token=$4", "", "200 true"},
+		{"GET /v1/internal/ui/logout/0123456789abcdef", "", "200 true"},
+		{"GET /v1/internal/ui/logout/0123456789abcdeF", "", "200 false"},
+		{"PUT /v1/internal/ui/logout/a:1?token=$4", "", "400 a login ID has 16 characters in base64url"},
 	} {
 		method, target, _ := strings.Cut(c.request, " ")
 		for i, id := range known {

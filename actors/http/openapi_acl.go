@@ -95,6 +95,10 @@ func loginOperations() []openapi.Operation {
 			Permission: "none", Query: "dc", Body: openapi.JSON[wire.ACLOIDCCallbackParams](), Response: openapi.JSON[wire.ACLToken]()},
 		{Request: "GET /v1/internal/ui/oidc-auth-methods", ID: "listOIDCMethods", Summary: "List the names of the OIDC auth methods",
 			Permission: "none", Query: readQuery, Response: openapi.JSON[[]wire.ACLOIDCMethod]()},
+		{Request: "GET /v1/internal/ui/logout/{id}", ID: "readWebLogout", Summary: "Check whether a login to the web interface has ended",
+			Permission: "none", Query: readQuery, Response: openapi.JSON[bool]()},
+		{Request: "PUT /v1/internal/ui/logout/{id}", ID: "webLogout", Summary: "End a login to the web interface, with its token",
+			Permission: "none", Query: "dc", Response: openapi.JSON[bool]()},
 		{Request: "POST /v1/acl/logout", ID: "logout", Summary: "Delete the request's token, which a login must have created",
 			Permission: "none", Query: "dc", Response: openapi.JSON[bool]()},
 	}

@@ -8,15 +8,18 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
 	// loginCookie has the secret of the user's token, encrypted, until the browser ends.
 	loginCookie = "consul-login"
 	// loginTime is how long a login is valid.
-	loginTime = 7 * 24 * time.Hour
-	// maxLoggedOut limits how many ended logins an agent remembers, to reject copies of their cookies.
+	loginTime = wire.WebLoginTime
+	// maxLoggedOut limits how many ended logins an agent remembers, in case the servers cannot record or report them.
 	maxLoggedOut = 1 << 16
+	logoutPath   = "/v1/internal/ui/logout/"
 )
 
 // findLogin reads the secret of the user's token from the cookies.
@@ -25,7 +28,7 @@ func (r *pageRequest) findLogin() {
 		return
 	}
 	secret, err := r.kept(loginCookie)
-	if err == nil && !r.ui.loggedOut.Contains(r.loginID()) {
+	if err == nil && !r.isLoggedOut(secret) {
 		r.secret = secret
 		return
 	}
@@ -35,7 +38,23 @@ func (r *pageRequest) findLogin() {
 // loginID identifies a login by its cookie's nonce. The cookie must be valid.
 func (r *pageRequest) loginID() string {
 	c, _ := r.http.Cookie(r.sealer.name(loginCookie, r.http.Host))
-	return strings.Clone(c.Value[:sealedNonceEnd])
+	return strings.Clone(c.Value[len(sealedVersion):sealedNonceEnd])
+}
+
+// isLoggedOut reports whether the user has logged out at any agent. If no server can tell, the login stays valid, so that pages work
+// during an outage and with older servers. A rate limit is not such a case, because any client can provoke one.
+func (r *pageRequest) isLoggedOut(secret string) (out bool) {
+	if r.ui.loggedOut.Contains(r.loginID()) {
+		return true
+	}
+	user := *r
+	user.secret, user.until = secret, time.Now().Add(stalePatience)
+	got, err := user.call(r.http.Context(), http.MethodGet, address(logoutPath, r.loginID(), url.Values{"stale": {""}}), nil)
+	if e, ok := errors.AsType[*apiError](err); ok && e.status == http.StatusTooManyRequests {
+		r.problem = explain(err)
+		return true
+	}
+	return err == nil && got.decode(&out) == nil && out
 }
 
 // account describes the user for the frame.
@@ -152,15 +171,22 @@ var wrongToken = &Problem{
 	Remedy: "Paste the SecretID, not the AccessorID. It may also have expired.",
 }
 
-// logout forgets the token, and deletes it if single sign-on created it.
+// logout ends the login on all agents. It deletes the token if single sign-on created it.
 func logout(r *pageRequest) (string, error) {
-	if _, err := r.kept(loginCookie); err == nil {
+	notice := "Logged out"
+	if secret, err := r.kept(loginCookie); err == nil {
 		r.ui.loggedOut.Add(r.loginID(), struct{}{})
+		if sso, _ := r.kept(ssoCookie); secret != sso {
+			r.secret = secret
+			if err := r.write(http.MethodPut, nil, nil, logoutPath, r.loginID()); err != nil && !errors.Is(err, wire.ErrACLNotFound) {
+				notice += ", but the servers did not record it. If this browser's cookie may have been copied, delete the token."
+			}
+		}
 	}
 	r.forget(loginCookie)
 	if err := r.deleteSSOToken(); err != nil {
 		return "", err
 	}
-	r.done("Logged out")
+	r.done(notice)
 	return r.returnTo(), nil
 }

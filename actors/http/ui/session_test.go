@@ -123,6 +123,35 @@ func TestCopyOfACookieEndsWithItsLogin(t *testing.T) {
 	}
 }
 
+// TestLogoutAndTheServers uses an agent that has not handled the logout, and so depends on the servers' response.
+func TestLogoutAndTheServers(t *testing.T) {
+	for response, tt := range map[any]struct {
+		accepted, warns bool
+	}{
+		true: {false, false}, false: {true, false},
+		"500 rpc error making call: rpc: can't find method ACL.WebLogout": {true, true},
+		"500 No known Consul servers":                                     {true, true},
+		"403 Endpoint is blocked by agent configuration":                  {true, true},
+		"429 too many requests":                                           {false, true},
+		"403 ACL not found":                                               {true, false},
+	} {
+		api, login := cluster("web"), loginWith("s3cret")
+		_, value, _ := strings.Cut(login, "=")
+		api.answers[logoutPath+value[len(sealedVersion):sealedNonceEnd]] = response
+		h := handler(api)
+		if got := tokenAt(api, h, "", login); (got == "s3cret") != tt.accepted {
+			t.Errorf("%v: the page uses the token %q", response, got)
+		}
+		page := get(h, "/ui/dc1/services", "Cookie", cookies(post(h, "/ui/~/logout", nil, "Cookie", login))).Body.String()
+		if !strings.Contains(page, "Logged out") || strings.Contains(page, "the servers did not record it") != tt.warns {
+			t.Errorf("%v: after the logout: %s", response, page)
+		}
+		if got := tokenAt(api, h, "", login); got != "" {
+			t.Errorf("%v: the agent that handled the logout still uses the token %q", response, got)
+		}
+	}
+}
+
 func TestLoginEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := cluster("web")

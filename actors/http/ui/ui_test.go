@@ -195,7 +195,7 @@ func TestCaller(t *testing.T) {
 		t.Fatal("the page has asked for nothing")
 	}
 	for _, r := range api.asked {
-		if r.URL.Path == "/v1/acl/token/self" {
+		if r.URL.Path == "/v1/acl/token/self" || strings.HasPrefix(r.URL.Path, logoutPath) {
 			continue // the same for all datacenters
 		}
 		if dc := r.URL.Query().Get("dc"); dc != "dc2" && r.URL.Path != "/v1/catalog/datacenters" {

@@ -432,6 +432,7 @@ func leaderGenerators() []*generator {
 			_, _ = c.apply(wire.SystemMetadataRequestType, &wire.SystemMetadataRequest{Op: wire.SystemMetadataUpsert, Entry: &wire.SystemMetadataEntry{Key: wire.MetadataIsolation, Value: "1"}})
 			return &wire.SnapshotActivateRequest{}
 		}),
+		via(&endpoint.WebLogout, "", func(*cluster) *wire.WebLogoutRequest { return &wire.WebLogoutRequest{Login: "0123456789abcdef"} }),
 		via(&endpoint.ConnectCAApply, "", (*cluster).newCA).of("ConnectCA.ConfigurationSet"),
 		logged(wire.ConnectCARequestType, nil, "of a provider", func(c *cluster) *wire.CARequest {
 			op := pick(c.oddValues, wire.CASetProviderState, wire.CASetProviderState, wire.CADeleteProviderState, wire.CAIncrementSerialNumber)

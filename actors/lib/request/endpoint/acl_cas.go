@@ -67,6 +67,8 @@ func ACLObject(view *state.View, args wire.Request) (key string, index uint64) {
 		if t := view.ACLTokenBySecret(nil, args.Token); t != nil {
 			return aclObject("token", t.AccessorID, view.ACLTokenByAccessor)
 		}
+	case *wire.WebLogoutRequest:
+		return "\x00acl\x00web-logouts", 0
 	case *wire.ACLPolicySetRequest:
 		return aclObject("policy", args.Policy.ID, view.ACLPolicy)
 	case *wire.ACLPolicyDeleteRequest:

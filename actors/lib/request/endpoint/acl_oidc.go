@@ -97,7 +97,7 @@ func UsedStatesKey(p *oidcstate.Login) string { return usedStatesPrefix + p.Nonc
 
 // CheckStateUnused returns an error if a login has already finished.
 func CheckStateUnused(env *Env, p *oidcstate.Login) error {
-	if strings.Contains(env.View.SystemMetadata(nil, UsedStatesKey(p)), p.Nonce+":") {
+	if hasNonce(env, UsedStatesKey(p), p.Nonce) {
 		return fmt.Errorf("%w: this state and its code have already been used; log in again", wire.ErrOIDCRejected)
 	}
 	return nil
@@ -118,9 +118,17 @@ func prepareUsedState(env *Env, p *oidcstate.Login) (*wire.SystemMetadataRequest
 	if err := CheckStateUnused(env, p); err != nil {
 		return nil, err
 	}
-	key := UsedStatesKey(p)
+	return addNonce(env, UsedStatesKey(p), p.Nonce, p.Expires, "OIDC logins")
+}
+
+func hasNonce(env *Env, key, nonce string) bool {
+	return strings.Contains(env.View.SystemMetadata(env.Watch, key), nonce+":")
+}
+
+// addNonce returns the write that adds a record to the list under a key. events names the records in the error for a full list.
+func addNonce(env *Env, key, nonce string, until int64, events string) (*wire.SystemMetadataRequest, error) {
 	oldest := env.Now.Add(-oidcstate.Lifetime).Unix() // a record outlives its state, because the next leader's clock may be behind
-	records := []string{fmt.Sprint(p.Nonce, ":", p.Expires)}
+	records := []string{fmt.Sprint(nonce, ":", until)}
 	for record := range strings.FieldsSeq(env.View.SystemMetadata(nil, key)) {
 		_, text, _ := strings.Cut(record, ":")
 		if expires, err := strconv.ParseInt(text, 10, 64); err == nil && expires > oldest {
@@ -128,7 +136,7 @@ func prepareUsedState(env *Env, p *oidcstate.Login) (*wire.SystemMetadataRequest
 		}
 	}
 	if len(records) > maxUsedStates {
-		return nil, fmt.Errorf("too many recent OIDC logins: %w", messages.ErrOverloaded)
+		return nil, fmt.Errorf("too many recent %s: %w", events, messages.ErrOverloaded)
 	}
 	return &wire.SystemMetadataRequest{Op: wire.SystemMetadataUpsert, Entry: &wire.SystemMetadataEntry{Key: key, Value: strings.Join(records, " ")}}, nil
 }

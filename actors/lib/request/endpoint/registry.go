@@ -29,7 +29,7 @@ var Methods = []Method{
 	&ACLBindingRuleRead, &ACLBindingRuleList, &ACLBindingRuleSet, &ACLBindingRuleDelete,
 	aclCAS{&ACLTokenSet}, aclCAS{&ACLPolicySet}, aclCAS{&ACLRoleSet}, aclCAS{&ACLAuthMethodSet}, aclCAS{&ACLBindingRuleSet},
 	aclCAS{&ACLTokenDelete}, aclCAS{&ACLPolicyDelete}, aclCAS{&ACLRoleDelete}, aclCAS{&ACLAuthMethodDelete}, aclCAS{&ACLBindingRuleDelete},
-	&ACLOIDCMethods, &ACLLogout, &ACLAuthorize, &ACLReplicationStatus,
+	&ACLOIDCMethods, &ACLLogout, &WebLogout, &WebLogoutRead, &ACLAuthorize, &ACLReplicationStatus,
 	&ReplicaSnapshot, &ReplicaChanges,
 }
 

@@ -78,7 +78,7 @@ func ErrorAtConsul(m Method) error {
 	case "Replica":
 		return wire.ErrNoReplicas
 	}
-	if IsCAS(m) {
+	if IsCAS(m) || strings.HasPrefix(m.Name(), "ACL.WebLogout") {
 		return wire.ErrUnknownMethod
 	}
 	return nil

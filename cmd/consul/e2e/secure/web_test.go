@@ -67,3 +67,38 @@ func TestWebLogin(t *testing.T) {
 		t.Error("after the CA rotation, the servers do not share a login")
 	}
 }
+
+func TestWebLogout(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2, 1, "-ui")
+	s1, s2, client := c.servers[0], c.servers[1], c.clients[0]
+	ended, kept, endedAtClient, keptAtClient := s1.logIn(), s1.logIn(), client.logIn(), client.logIn()
+	if !s2.acceptsLogin(ended) {
+		t.Fatal("the other server does not accept the login")
+	}
+	s1.browse(http.MethodPost, "~/logout", "", ended)
+	client.browse(http.MethodPost, "~/logout", "", endedAtClient)
+	s2.Await("reject the cookie", func() bool { return !s2.acceptsLogin(ended) })
+	anonymous, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+s1.HTTPAddr+"/v1/internal/ui/logout/0123456789abcdef", nil)
+	agenttest.Check(t, err)
+	response, err := s1.HTTPClient().Do(anonymous)
+	agenttest.Check(t, err)
+	if response.Body.Close(); response.StatusCode != http.StatusForbidden {
+		t.Errorf("a logout without a token has status %d", response.StatusCode)
+	}
+
+	for _, m := range []*machine{s1, client} {
+		m.Kill()
+		m.Restart()
+	}
+	c.awaitWorking()
+	s1.Await("accept the other login", func() bool { return s1.acceptsLogin(kept) })
+	if s1.acceptsLogin(ended) || client.acceptsLogin(endedAtClient) || !client.acceptsLogin(keptAtClient) {
+		t.Error("after a restart, an agent accepts an ended login, or rejects another one with the same token")
+	}
+
+	s1.Kill()
+	if s2.acceptsLogin(ended) || !s2.acceptsLogin(kept) {
+		t.Error("without a quorum, a server accepts the ended login, or rejects the other one")
+	}
+}
