@@ -196,7 +196,7 @@ func changeMaintenance(r *pageRequest) (string, error) {
 	switch {
 	case wire.IsUnknownMethod(err):
 		return "", &Problem{
-			Status: http.StatusNotImplemented, Title: "The servers do not support this", Text: "The leader runs HashiCorp Consul or an earlier release. Nothing was changed.",
+			Status: http.StatusNotImplemented, Title: "The servers do not support this", Text: "The leader runs HashiCorp Consul. Nothing was changed.",
 			Remedy: "Begin or end the maintenance, without an end time, in the web interface of the agent on " + node + ", or use the CLI there:", Code: "consul maint -help",
 		}
 	case err != nil:
