@@ -146,7 +146,7 @@ func TestAPIGateway(t *testing.T) {
 	web, toWeb := chainResult("web")
 	db, toDB := chainResult("db")
 	snap := gatewayResults(wire.ServiceKindAPIGateway, map[dependency]any{
-		entryOf{api.APIGateway, "gw"}: &wire.ConfigEntryResponse{Entry: e}, boundRoutesOf{"gw"}: bound, leafOf{service: "gw", names: "*.example.com"}: &wire.IssuedCert{}, web: toWeb, db: toDB,
+		entryOf{api.APIGateway, "gw"}: &wire.ConfigEntryResponse{Entry: e}, boundRoutesOf{"gw"}: bound, leafOf{service: "gw"}: &wire.IssuedCert{}, web: toWeb, db: toDB,
 		httpRoutes{}: &[]*api.HTTPRouteConfigEntry{
 			{Name: "r", Rules: []api.HTTPRouteRule{{Services: []api.HTTPService{{Name: "web"}, {Name: "unknown"}}}}},
 			{Name: "new", Parents: attached}, {Name: "elsewhere", Status: rejected}, {Name: "rejected", Parents: attached, Status: rejected},
