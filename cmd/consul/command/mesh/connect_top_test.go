@@ -67,7 +67,7 @@ func TestTopWithHiddenTraffic(t *testing.T) {
 func TestTrafficCommandErrors(t *testing.T) {
 	for _, tt := range []struct{ line, response, want string }{
 		{"connect top", "!404 ", "because it runs HashiCorp Consul"},
-		{"intention audit", "!rpc: can't find method X", "require release 0.4.0"},
+		{"intention audit", "!rpc: can't find method X", "because it runs HashiCorp Consul"},
 		{"connect top -window=2h", "", "between 1s and 1h"},
 		{"intention audit -auto-approve", "", "requires -write"},
 		{"intention audit -write -format=json", "", "requires -auto-approve"},
