@@ -122,7 +122,6 @@ type replicaActor struct {
 	self   ask.Own
 	reader *reader
 	stop   context.CancelFunc // ends the reader
-	timer  *time.Timer        // sends checkDue
 
 	index      uint64 // of the last applied change
 	newestPage uint64 // before this index, the copy mixes states and has no digest that a server knows
@@ -166,8 +165,8 @@ var (
 func (a *replicaActor) Receive(ctx actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case *actor.Started:
-		self := mailbox.Self(ctx)
-		a.self, a.timer = self, time.AfterFunc(a.cfg.CheckInterval, func() { self.Tell(&checkDue{}) })
+		a.self = mailbox.Self(ctx)
+		mailbox.After(ctx, a.cfg.CheckInterval, &checkDue{})
 		a.startReader(a.cfg.Copy.Index(), 0)
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *Update:
@@ -176,11 +175,10 @@ func (a *replicaActor) Receive(ctx actor.Context) {
 		if a.altered() {
 			a.discard(errAltered, a.index)
 		}
-		a.timer.Reset(tick.Align(a.cfg.CheckInterval))
+		mailbox.After(ctx, tick.Align(a.cfg.CheckInterval), &checkDue{})
 	case *actor.Stopping, *actor.Restarting:
 		if a.stop != nil {
 			a.stop()
-			a.timer.Stop()
 		}
 	default:
 		mailbox.Unhandled(a.log, msg)
