@@ -93,6 +93,7 @@ type shared struct {
 type drain struct {
 	step      messages.StepID
 	requester ask.Address[messages.Leave]
+	deadline  time.Time
 	timer     mailbox.Timer
 }
 
@@ -151,6 +152,9 @@ func (a *handlerActor) Receive(ctx actor.Context) {
 	case *actor.Started:
 		a.reconfigure(ctx, a.watches)
 		a.restarted = nil
+		if a.drain != nil { // the restart has stopped its timer
+			a.drain.timer.Set(ctx, time.Until(a.drain.deadline), &drainTimeout{})
+		}
 		ctx.Request(ctx.Parent(), &messages.Ready{})
 	case *messages.Reconfigure:
 		a.reconfigure(ctx, msg.Watches)
@@ -182,8 +186,8 @@ func (a *handlerActor) beginDrain(ctx actor.Context, msg *messages.Drain) {
 	a.retire(a.runs)
 	a.runs, a.draining = nil, true
 	if a.drain == nil { // a restarted leave actor repeats the step
-		a.drain = &drain{step: msg.Step, requester: mailbox.Requester(ctx)}
-		a.drain.timer.Set(ctx, msg.Budget-drainMargin, &drainTimeout{})
+		a.drain = &drain{step: msg.Step, requester: mailbox.Requester(ctx), deadline: time.Now().Add(msg.Budget - drainMargin)}
+		a.drain.timer.Set(ctx, time.Until(a.drain.deadline), &drainTimeout{})
 	}
 	if len(a.retired) == 0 {
 		a.endDrain(ctx)

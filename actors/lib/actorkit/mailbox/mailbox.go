@@ -11,7 +11,7 @@ import (
 	"github.com/actor-consul/consul/messages"
 )
 
-// Self returns the address of the running actor. Unlike ctx, goroutines and timers may use it.
+// Self returns the address of the running actor. Unlike ctx, goroutines may use it.
 func Self(ctx actor.Context) ask.Own { return ask.At[any](ctx.ActorSystem(), ctx.Self()) }
 
 // Requester returns the address for the reply to the current step of a leave.
