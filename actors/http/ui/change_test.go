@@ -74,8 +74,8 @@ func TestChange(t *testing.T) {
 
 func TestFailedChangeSaysWhatIsKnown(t *testing.T) {
 	for answer, want := range map[string]string{
-		"500 Invalid key": "500 The key was not saved",
-		"500 Invalid key: leadership lost while committing log":           "500 The key was not saved",
+		"500 Invalid key": "422 The key was not saved",
+		"500 Invalid key: leadership lost while committing log":           "422 The key was not saved",
 		"500 rpc error making call: leadership lost while committing log": "503 The change may or may not have been applied",
 		"500 " + messages.ErrOutcomeUnknown.Error() + ": EOF":             "503 The change may or may not have been applied",
 		"500 " + messages.ErrCrashed.Error():                              "503 The change may or may not have been applied",

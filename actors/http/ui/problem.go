@@ -160,7 +160,9 @@ func explain(err error) *Problem {
 		p.Title, p.Text = "Not found", "It does not exist, or you lack permission to read it."
 	case e.status == http.StatusTooManyRequests, e.status == http.StatusServiceUnavailable, errors.Is(e, messages.ErrUnavailable):
 		p.Title, p.Remedy = "The agent is temporarily unavailable", "Try again in a moment."
-	case e.status >= http.StatusInternalServerError && !writes: // like Consul's, the API also has status 500 for most invalid input
+	case writes && e.status == http.StatusInternalServerError: // like Consul's, the API has that status for most invalid input
+		p.Status = http.StatusUnprocessableEntity
+	case e.status >= http.StatusInternalServerError:
 		p.Title = "Internal agent error"
 	}
 	return p

@@ -121,11 +121,11 @@ func TestPeeringPages(t *testing.T) {
 	}
 
 	t.Run("invalid_input", func(t *testing.T) {
-		east.submit(t, "peers/~/create", "name=No+Name", 500, "not a valid peer name")
-		east.submit(t, "peers/~/create", "name=north&addresses=nowhere", 500, "want HOST:PORT")
-		east.submit(t, "peers/~/create", "name=north&token=no+token!", 500, "not a peering token", "!base64")
-		east.submit(t, "peers/~/create", "name=north&token=e30=", 500, "addresses value is empty")
-		west.submit(t, "peers/~/create", "name=east", 500, "already an established peering")
+		east.submit(t, "peers/~/create", "name=No+Name", 422, "not a valid peer name")
+		east.submit(t, "peers/~/create", "name=north&addresses=nowhere", 422, "want HOST:PORT")
+		east.submit(t, "peers/~/create", "name=north&token=no+token!", 422, "not a peering token", "!base64")
+		east.submit(t, "peers/~/create", "name=north&token=e30=", 422, "addresses value is empty")
+		west.submit(t, "peers/~/create", "name=east", 422, "already an established peering")
 	})
 	t.Run("export", func(t *testing.T) {
 		west.shows(t, "mesh", "web cannot reach db of the peer east", "no instance of it is imported")
