@@ -90,6 +90,7 @@ type sessionActor struct {
 	terms      leading.Tracker
 	leadership *leadership // nil while this server does not lead
 	timer      mailbox.Timer
+	timerAt    time.Time
 }
 
 // leadership is the state of one period in which this server leads.
@@ -208,10 +209,10 @@ func (a *sessionActor) destroyed(msg *destroyed) {
 	a.expire()
 }
 
-// arm sets the timer to the next deadline.
+// arm makes sure that the timer fires by the next deadline. Setting it after each renewal would keep canceling a leaseDue in the mailbox.
 func (a *sessionActor) arm() {
-	a.timer.Stop()
-	if at, ok := a.leadership.leases.next(); ok && !a.leadership.busy {
+	if at, ok := a.leadership.leases.next(); ok && !a.leadership.busy && (!a.timer.Pending() || at.Before(a.timerAt)) {
+		a.timerAt = at
 		a.timer.Set(a.owner, time.Until(at), &leaseDue{})
 	}
 }

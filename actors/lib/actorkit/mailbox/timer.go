@@ -12,7 +12,8 @@ import (
 // A Timer sends its actor a message after a delay. The zero value is ready. Only the actor may call its methods, not its goroutines.
 //
 // The actor never receives the message once the timer has been set again or stopped, even if the message was already in the mailbox.
-// All timers stop when the actor stops or restarts. A handler therefore needs no check for stale messages.
+// All timers stop when the actor stops or restarts. A handler therefore needs no check for stale messages. But an actor that sets its
+// timer again for every message never receives it while the mailbox has a backlog.
 type Timer struct{ alarm *alarm }
 
 // Owner is the part of an actor's context that a Timer needs. The actor may keep it for methods that have no context.
