@@ -1,6 +1,7 @@
 package messages
 
-// The protocols. Each is the set of messages that the actor of that name handles, and the type parameter of its address.
+// Audit and the following types are the protocols. Each is the set of messages that the actor of that name handles, and the type
+// parameter of its address.
 type (
 	Audit       interface{ toAudit() }
 	Authority   interface{ toAuthority() }
@@ -37,7 +38,9 @@ type (
 	Tokens      interface{ toTokens() }
 )
 
-// The markers. A message belongs to a protocol if it embeds that protocol's marker.
+// ToAudit and the following types are the markers. A message belongs to a protocol if it embeds that protocol's marker.
+//
+//nolint:unused // only a request needs the embedded field, and some actors take none
 type (
 	ToAudit       struct{ marker[Audit] }
 	ToAuthority   struct{ marker[Authority] }

@@ -139,7 +139,7 @@ func TestRestartWaitsForThePort(t *testing.T) {
 	cfg.Bind = netip.MustParseAddrPort(taken.Addr().String())
 	a := spawn(t, cfg)
 	actortest.Next[*messages.StartFailed](t, a.parent) // the first start does not retry
-	a.actor.Unchecked[any]().Tell(&result[int]{})             // panics
+	a.actor.Unchecked[any]().Tell(&result[int]{})      // panics
 	taken.Close()
 	actortest.AwaitReady(t, a.parent)
 }

@@ -176,6 +176,14 @@ func (a *raftActor) handleOwn(ctx actor.Context, msg any) {
 		a.logNoLeader()
 	case *peersAnswered:
 		a.peersAnswered(msg)
+	default:
+		a.handleStorage(ctx, msg)
+	}
+}
+
+// handleStorage dispatches the actor's own messages about its log and snapshots.
+func (a *raftActor) handleStorage(ctx actor.Context, msg any) {
+	switch msg := msg.(type) {
 	case *archiveSaved:
 		a.archiveSaved()
 	case *archiveReceived:

@@ -161,7 +161,7 @@ func (a *handlerActor) Receive(ctx actor.Context) {
 	case *messages.Drain:
 		a.beginDrain(ctx, msg)
 	case *drainTimeout:
-		a.endDrain(ctx)
+		a.endDrain()
 	case *runEnded:
 		a.ended(ctx, msg)
 	case *restartDue:
@@ -190,12 +190,12 @@ func (a *handlerActor) beginDrain(ctx actor.Context, msg *messages.Drain) {
 		a.drain.timer.Set(ctx, time.Until(a.drain.deadline), &drainTimeout{})
 	}
 	if len(a.retired) == 0 {
-		a.endDrain(ctx)
+		a.endDrain()
 	}
 }
 
 // endDrain lets the leave plan continue. It terminates no handler, because one may be waiting for its own `consul leave`.
-func (a *handlerActor) endDrain(ctx actor.Context) {
+func (a *handlerActor) endDrain() {
 	if a.drain == nil {
 		return
 	}
@@ -301,7 +301,7 @@ func (a *handlerActor) ended(ctx actor.Context, msg *runEnded) {
 	if msg.run.ctx.Err() != nil {
 		a.retired = slices.DeleteFunc(a.retired, func(r *run) bool { return r == msg.run })
 		if len(a.retired) == 0 {
-			a.endDrain(ctx)
+			a.endDrain()
 		}
 		return
 	}

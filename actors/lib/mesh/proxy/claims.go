@@ -42,7 +42,7 @@ type uses []portclaim.Use
 
 func (all *uses) port(role portclaim.Role, host string, port int) {
 	if port != 0 {
-		*all = append(*all, portclaim.Use{role, host, port})
+		*all = append(*all, portclaim.Use{Role: role, Host: host, Port: port})
 	}
 }
 

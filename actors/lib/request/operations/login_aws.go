@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	awsxml "github.com/aws/aws-sdk-go-v2/aws/protocol/xml"
 	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awsxml "github.com/aws/smithy-go/encoding/xml"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"github.com/actor-consul/consul/actors/lib/rules/authmethod"

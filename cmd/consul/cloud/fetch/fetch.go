@@ -2,14 +2,12 @@
 package fetch
 
 import (
-	"bytes"
 	"encoding/json"
+	"encoding/xml"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
-
-	"github.com/aws/aws-sdk-go-v2/aws/protocol/ec2query"
 
 	"github.com/actor-consul/consul/actors/lib/util/redirect"
 )
@@ -43,7 +41,11 @@ func Reason(body []byte) string {
 	if json.Unmarshal(body, &status) == nil && status.Message != "" {
 		return status.Message
 	}
-	if failure, err := ec2query.GetErrorResponseComponents(bytes.NewReader(body)); err == nil && failure.Code != "" {
+	var failure struct {
+		Code    string `xml:"Errors>Error>Code"`
+		Message string `xml:"Errors>Error>Message"`
+	}
+	if xml.Unmarshal(body, &failure) == nil && failure.Code != "" {
 		body = []byte(failure.Code + ": " + failure.Message)
 	}
 	line, _, _ := strings.Cut(strings.TrimSpace(string(body[:min(len(body), 300)])), "\n")

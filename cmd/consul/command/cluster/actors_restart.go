@@ -37,8 +37,8 @@ serving can fail, and a listener closes its connections. The restart counts
 under "Restarts" in "consul actors", but not as a failure. It needs agent:write.
 
 If the actor cannot start again, the command prints the reason, and the agent
-keeps retrying. It rejects the request for raft and catalog, for a hung actor,
-and while it is stopping.`,
+keeps retrying. It rejects the request for raft and a server's catalog, for a
+hung actor, and while it is stopping.`,
 		Example: `
 $ consul actors restart gossip-lan
 Restarted the actor gossip-lan`,
