@@ -251,7 +251,7 @@ func openGRPC(ctx context.Context, s *site, protocol, name, token string) (grpc.
 	}
 	context.AfterFunc(ctx, func() { conn.Close() })
 	method := methods[slices.IndexFunc(methods, func(m string) bool { return methodName(m) == name })]
-	ctx = metadata.AppendToOutgoingContext(ctx, "x-consul-token", token, frame.TokenHeader, token)
+	ctx = metadata.AppendToOutgoingContext(ctx, "x-consul-token", token)
 	return conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, method)
 }
 

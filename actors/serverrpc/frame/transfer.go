@@ -13,7 +13,7 @@ const (
 	// leadership.
 	TransferLeader = "/hashicorp.consul.internal.operator.OperatorService/TransferLeader"
 	// TokenHeader is the header with the ACL token of such a call.
-	TokenHeader = "Token"
+	TokenHeader = "x-consul-token"
 )
 
 // LeaderTransferred is the answer to TransferLeader. Its field 1 says that the transfer succeeded.
