@@ -125,6 +125,10 @@ func (r *request) tokenOfHeaders() string {
 // the limit, and stores nothing if the Content-Length header shows that. key is the
 // configuration key of the limit, for the error.
 func (r *request) readBody(limit int64, key string) error {
+	if limit == 0 && r.Method == http.MethodGet && r.ContentLength != 0 {
+		// net/http notices a client's disconnect only after the end of the body, and a blocking query must end with its client.
+		_, _ = io.CopyN(io.Discard, r.Body, memory.Free)
+	}
 	if limit == 0 || r.Body == nil {
 		return nil
 	}

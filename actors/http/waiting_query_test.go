@@ -178,6 +178,18 @@ func TestWaitingClientCloses(t *testing.T) {
 	s.awaitBlocked(t, 0)
 }
 
+func TestWaitingClientWithBodyCloses(t *testing.T) {
+	s, socks, put := listenWithKey(t)
+	index := put("1")
+	c := dialRaw(t, socks)
+	if _, err := io.WriteString(c, "GET /v1/kv/k?wait=10m&index="+index+" HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{}"); err != nil {
+		t.Fatal(err)
+	}
+	s.awaitBlocked(t, 1)
+	c.Close()
+	s.awaitBlocked(t, 0)
+}
+
 // TestWaitingWithoutLeader has the server lose its leadership while a client waits. The client
 // gets the usual error and can use the connection for further requests.
 func TestWaitingWithoutLeader(t *testing.T) {
