@@ -95,8 +95,8 @@ a.hcl:5: invalid config key "port"; did you mean "ports"?`},
 		"hcl_too_deep":       {"a.hcl", "watches = " + strings.Repeat("[", 70) + strings.Repeat("]", 70), "a.hcl:1: invalid HCL: objects and lists nest deeper than 64"},
 		"hcl_labels":         {"a.hcl", "a \"b\" \"c\" \"d\" \"e\" { }", "a.hcl:1: invalid HCL: 5 keys before one value"},
 		"hcl_escape":         {"a.hcl", "server = true\nnode_name = \"\\777\"", `a.hcl:2: invalid HCL: unquote "\777" err: invalid syntax`},
-		"hcl_null":           {"a.hcl", "node_name = \"a\"\n\x00", "a.hcl:2: invalid HCL: unexpected null character (0x00)"},
-		"hcl_null_and_deep":  {"a.hcl", "a {\x00" + strings.Repeat("a {", 1<<20), "a.hcl:1: invalid HCL: unexpected null character (0x00)"},
+		"hcl_null":           {"a.hcl", "node_name = \"a\"\n\x00", "a.hcl:2: invalid HCL: unexpected null character (0x00); save the file as UTF-8"},
+		"hcl_null_and_deep":  {"a.hcl", "a {\x00" + strings.Repeat("a {", 1<<20), "a.hcl:1: invalid HCL: unexpected null character (0x00); save the file as UTF-8"},
 		"hcl_number":         {"a.hcl", "ports { http = 99999999999999999999 }", "a.hcl:1: ports.http: found the number 99999999999999999999, want a port number"},
 	}
 	for name, tt := range tests {

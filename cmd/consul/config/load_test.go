@@ -276,7 +276,7 @@ func TestEncodings(t *testing.T) {
 		"no_mark.hcl": ":1: invalid HCL: unexpected null", "no_mark.json": `:1: invalid JSON: invalid character '\x00'`,
 	} {
 		path := filepath.Join(dir, name)
-		if got := loadError(t, "-dev", "-config-file", path); !strings.HasPrefix(got, path+want) {
+		if got := loadError(t, "-dev", "-config-file", path); !strings.HasPrefix(got, path+want) || strings.Count(got, "save the file as UTF-8") != 1 {
 			t.Errorf("error is %q", got)
 		}
 	}

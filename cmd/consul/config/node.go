@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/actor-consul/consul/actors/lib/util/textfile"
 )
@@ -83,6 +84,9 @@ func parse(source, format string, data []byte) (*node, *Problem) {
 		n, bad = parseJSON(data)
 	} else {
 		n, bad = parseHCL(data)
+	}
+	if bad != nil && (!utf8.Valid(data) || bytes.ContainsRune(data, 0)) {
+		bad.Text += "; save the file as UTF-8"
 	}
 	if bad == nil {
 		if _, ok := n.value.([]member); !ok {

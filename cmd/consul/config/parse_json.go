@@ -40,7 +40,7 @@ func (r *jsonReader) next() (jsontext.Token, error) {
 	t, err := r.dec.ReadToken()
 	if err == nil {
 		if !utf8.Valid(r.data[r.offset:r.dec.InputOffset()]) {
-			err = errors.New("invalid UTF-8; save the file as UTF-8")
+			err = errors.New("invalid UTF-8")
 		}
 		r.moveTo(int(r.dec.InputOffset()))
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"bytes"
 )
 
 // MaxCredential limits the size of a file with a token, key or certificates. It is ample for a system's CA bundle.
@@ -32,8 +33,11 @@ func CredentialFrom(f *os.File) ([]byte, error) {
 	return Decode(data)
 }
 
-// ReadToken is [ReadCredential] without the surrounding whitespace.
+// ReadToken is [ReadCredential] for a text without NUL bytes, and omits the surrounding whitespace.
 func ReadToken(path string) (string, error) {
 	text, err := ReadCredential(path)
+	if bytes.ContainsRune(text, 0) {
+		return "", fmt.Errorf("%s contains a NUL byte; save it as UTF-8", path)
+	}
 	return strings.TrimSpace(string(text)), err
 }

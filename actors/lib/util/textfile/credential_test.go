@@ -13,6 +13,7 @@ func TestReadCredential(t *testing.T) {
 		{"\xef\xbb\xbfab\r\n", "ab\r\n", "ab"},
 		{"\xff\xfea\x00b\x00\r\x00\n\x00", "ab\r\n", "ab"},
 		{"M\xfcller\r\nab", "M\xfcller\r\nab", "M\xfcller\r\nab"},
+		{"a\x00b\x00", "a\x00b\x00", failed},
 		{strings.Repeat("a", MaxCredential+1), failed, failed},
 	} {
 		path := filepath.Join(t.TempDir(), "file")
