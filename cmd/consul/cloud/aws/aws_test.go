@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -63,6 +64,7 @@ func setUp(t *testing.T, mock http.HandlerFunc, variables, credentialsFile strin
 			t.Setenv(key, "")
 		}
 	}
+	t.Setenv("AWS_DEFAULT_PROFILE", "") // load may set it
 	home := t.TempDir()
 	for name, text := range map[string]string{
 		"token": "pod", ".aws/credentials": credentialsFile,
@@ -107,7 +109,7 @@ func TestKeysNeverChangeIdentity(t *testing.T) {
 		"SSO":                        {file: "[default]\n" + sso, key: "sso as r"},
 		"unreadable file":            {env: "AWS_SHARED_CREDENTIALS_FILE=HOME", err: "read "},
 		"byte-order mark":            {file: "\ufeff[default]\n" + keys, key: "file"},
-		"empty secret":               {file: "[default]\naws_access_key_id = x\naws_secret_access_key =\n", err: "has only one of"},
+		"empty secret":               {file: "[default]\naws_access_key_id = x\naws_secret_access_key =\n", err: "either both keys or neither"},
 		"empty keys":                 {file: "[default]\naws_access_key_id =\naws_secret_access_key =\n[p]\n" + keys, key: "machine"},
 		"invalid CA bundle":          {env: "AWS_CA_BUNDLE=TOKEN", err: "failed to load custom CA bundle"},
 		"nothing":                    {key: "machine"},
@@ -138,6 +140,130 @@ func TestKeysNeverChangeIdentity(t *testing.T) {
 			}
 			if left, err := os.ReadDir(temporary); err != nil || len(left) > 0 {
 				t.Errorf("temporary files are left: %v, %v", left, err)
+			}
+		})
+	}
+}
+
+// lookUp returns the access key ID or the error that Given returns with a config file and a credentials file.
+func lookUp(t *testing.T, variables, configFile, credentialsFile string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "config")
+	if err := os.WriteFile(path, []byte(configFile), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	setUp(t, mockAWS, variables, credentialsFile)
+	t.Setenv("AWS_CONFIG_FILE", path)
+	keys, err := Given(t.Context(), "r", "", "", "")
+	if err != nil {
+		return err.Error()
+	}
+	return "key " + keys.AccessKeyID + "."
+}
+
+// TestSkippedSettings checks that the machine's role never replaces an identity that the SDK cannot read.
+func TestSkippedSettings(t *testing.T) {
+	const (
+		keys             = "aws_access_key_id = hush\naws_secret_access_key = hush\n"
+		skipped, machine = `cannot use aws_access_key_id of the profile "default"`, "key machine."
+	)
+	for name, tt := range map[string]struct{ config, credentials, want string }{
+		"UTF-16 without a mark":   {"", strings.Join(strings.Split("[default]\n"+keys, ""), "\x00") + "\x00", "save it as UTF-8"},
+		"carriage returns":        {"", strings.ReplaceAll("[default]\n"+keys, "\n", "\r"), "with LF or CRLF line endings"},
+		"quoted section":          {"[profile \"default\"]\n" + keys, "", skipped},
+		"text after the section":  {"", "[default] mine\n" + keys, skipped},
+		"text after the next one": {"", "[default]\n[p] mine\n" + keys, "would get another section's keys"},
+		"unclosed section":        {"", "[default\n" + keys, skipped},
+		"no section":              {"[profile p]\n", keys, skipped},
+		"the other file's form":   {"", "[profile default]\n" + keys, skipped},
+		"a mark inside":           {"", "[p]\n\ufeff[default]\n" + keys, skipped},
+		"replaced section":        {"[default]\n" + keys + "[profile default]\nregion = x\n", "", skipped},
+		"nested keys":             {"[default]\nregion =\n  aws_access_key_id = hush\n  aws_secret_access_key = hush\n", "", skipped},
+		"half, with colons":       {"", "[default]\n  aws_access_key_id: hush\n  aws_secret_access_key:\n", skipped},
+		"half, beside a role":     {"", "[default]\nrole_arn = r\naws_access_key_id = hush\naws_secret_access_key =\n", skipped},
+		"no equals sign":          {"", "[default]\n" + strings.ReplaceAll(keys, "=", ""), skipped},
+		"shell syntax":            {"", "[default]\nexport AWS_SECRET_ACCESS_KEY=\"hush\"\n", "cannot use AWS_SECRET_ACCESS_KEY"},
+		"command":                 {"[profile 'default']\ncredential_process = /hush\n", "", "cannot use credential_process"},
+		"role":                    {"[default] mine\nrole_arn = r\n", "", "cannot use role_arn"},
+		"SSO":                     {"[default] mine\nsso_session = s\n", "", "cannot use sso_session"},
+
+		"only a region":        {"[default]\r\nregion = x # aws_access_key_id = a\r\n", "", machine},
+		"other profiles":       {"[default]\n[profile \"a b\"]\n" + keys, "[default-2]\n" + keys + "[my default]\n" + keys, machine},
+		"comments":             {"", "[default]\n# aws_access_key_id = a\n  ;aws_secret_access_key = s\n#credential_process = x\n", machine},
+		"commented section":    {"", "[p]\n# [default]\n" + keys, machine},
+		"empty values":         {"", "[default]\r\naws_access_key_id = \"\"\r\naws_secret_access_key = # none\r\ncredential_process =\r\n", machine},
+		"SSO session's name":   {"[sso-session default]\nsso_start_url = start\n", "", machine},
+		"keys in another file": {"[profile \"default\"]\n" + keys, "[default]\naws_access_key_id = file\naws_secret_access_key = s\n", "key file."},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := lookUp(t, "", tt.config, tt.credentials); !strings.Contains(got, tt.want) || strings.Contains(got, "hush") {
+				t.Errorf("got %q, want %q", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestWithoutTemporaryDirectory(t *testing.T) {
+	const keys = "aws_access_key_id = file\naws_secret_access_key = s\n"
+	for name, tt := range map[string]struct{ env, file, want string }{
+		"keys":                  {"", "[default]\n" + keys, "key file."},
+		"default is named":      {"AWS_PROFILE=default", "", "key machine."},
+		"default is preferred":  {"AWS_PROFILE=default AWS_DEFAULT_PROFILE=p", "[p]\n" + keys, "key machine."},
+		"default in a pod":      {"AWS_PROFILE=default AWS_WEB_IDENTITY_TOKEN_FILE=TOKEN AWS_ROLE_ARN=web", "", "key pod as web."},
+		"a mark needs the copy": {"", "\ufeff[default]\n" + keys, "save it as UTF-8 without the mark"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			setUp(t, mockAWS, tt.env+" TMPDIR=HOME/none TMP=HOME/none", tt.file)
+			for range 2 { // the first lookup must not change the second one's identity
+				if got, err := Given(t.Context(), "r", "", "", ""); !strings.Contains(fmt.Sprintf("key %s. %v", got.AccessKeyID, err), tt.want) {
+					t.Errorf("got key %q and error %v, want %q", got.AccessKeyID, err, tt.want)
+				}
+			}
+		})
+	}
+}
+
+func TestBlankKeysInEnvironment(t *testing.T) {
+	setUp(t, mockAWS, "", "")
+	t.Setenv("AWS_ACCESS_KEY_ID", "\r")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", " ")
+	if got, err := Given(t.Context(), "r", "", "", ""); got.AccessKeyID != "machine" {
+		t.Errorf("got key %q and error %v, want the machine's", got.AccessKeyID, err)
+	}
+}
+
+func TestInvalidVariableHasRemedy(t *testing.T) {
+	if got := lookUp(t, "AWS_RETRY_MODE=legacy", "", ""); !strings.Contains(got, "legacy; correct or remove that setting in the AWS_* variables") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestProcess(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("the script needs a POSIX shell")
+	}
+	// The script prints 200 kB to the file descriptor in its second argument, if any, and its first argument as the key.
+	script := filepath.Join(t.TempDir(), "keys")
+	if err := os.WriteFile(script, []byte(`#!/bin/sh
+[ -z "$2" ] || printf '%200000s' '' >&$2
+[ "$1" != fail ] || { echo log in first >&2; exit 3; }
+echo "{\"Version\": 1, \"AccessKeyId\": \"$1\", \"SecretAccessKey\": \"s\"}"
+`), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	const role = "role_arn = r\nsource_profile = b\n[profile b]\n"
+	for name, tt := range map[string]struct{ profile, want string }{
+		"quoted elsewhere":    {"credential_process = SCRIPT a\n# credential_process = 'SCRIPT a'\n[profile b]\ncredential_process = \"SCRIPT a\"", "key a."},
+		"long output":         {"credential_process = SCRIPT a 1", "the output exceeds 64 KiB"},
+		"long log":            {"credential_process = SCRIPT a 2", "key a."},
+		"long log of failure": {"credential_process = SCRIPT fail 2", "exit status 3 log in first"},
+		"source":              {role + `credential_process = "SCRIPT" "$a"`, "key $a as r."},
+		"source of a source":  {role + "role_arn = q\nsource_profile = c\n[profile c]\ncredential_process = SCRIPT a", "key a as q as r."},
+		"long source output":  {role + "credential_process = SCRIPT a 1", "the output exceeds 64 KiB"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := lookUp(t, "", "[default]\n"+strings.ReplaceAll(tt.profile, "SCRIPT", script), ""); !strings.Contains(got, tt.want) {
+				t.Errorf("got %.300q, want %q", got, tt.want)
 			}
 		})
 	}
@@ -186,6 +312,15 @@ func TestCredentialsDoNotFollowRedirects(t *testing.T) {
 				t.Errorf("got the error %v; redirected: %v", err, redirected.Load())
 			}
 		})
+	}
+}
+
+func TestOutputTail(t *testing.T) {
+	var tail outputTail
+	fmt.Fprint(&tail, "first")
+	want := strings.Repeat("x", maxOutput-4) + "last"
+	if fmt.Fprint(&tail, want); string(tail) != want {
+		t.Errorf("kept %d bytes that start with %.10q, want the last %d", len(tail), tail, maxOutput)
 	}
 }
 

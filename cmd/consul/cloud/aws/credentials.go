@@ -17,6 +17,9 @@ import (
 // Credentials are the keys of a user or of a role.
 type Credentials = sdk.Credentials
 
+// ErrMachineRole is the error of LocalKeys if only the role of this machine or container could provide credentials.
+var ErrMachineRole = errors.New("instance roles are not supported")
+
 // Given returns the credentials that the user has given. Without them, it uses the environment, the shared files, or the role of this
 // machine, container or pod. A profile's role is assumed in region, unless the environment or the profile has a region.
 func Given(ctx context.Context, region, id, secret, session string) (Credentials, error) {
@@ -47,7 +50,11 @@ func findKeys(ctx context.Context, region string, machineRole bool) (Credentials
 	case p.RoleARN == "" && p.CredentialProcess != "":
 		return runProcess(ctx, p.command())
 	case !machineRole && !p.logsIn():
-		return Credentials{}, fmt.Errorf("the profile %q does not exist, or has no keys and no credential_process", p.Profile)
+		return Credentials{}, fmt.Errorf("the profile %q does not exist, or has no keys and no credential_process; %w", p.Profile, ErrMachineRole)
+	}
+	// These are blank if they are set, and the SDK would sign with them.
+	if err := errors.Join(os.Unsetenv("AWS_ACCESS_KEY_ID"), os.Unsetenv("AWS_ACCESS_KEY")); err != nil {
+		return Credentials{}, err
 	}
 	source, options := "the environment, the AWS config files or the instance role", p.options()
 	if p.logsIn() { // takes precedence over a pod's web identity
@@ -59,10 +66,10 @@ func findKeys(ctx context.Context, region string, machineRole bool) (Credentials
 		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client() }),
 	)...)
 	if err != nil {
-		return Credentials{}, fmt.Errorf("cannot use %s: %w", source, err)
+		return Credentials{}, fmt.Errorf("cannot use %s: %w; correct or remove that setting in the AWS_* variables or the profile", source, err)
 	}
 	if !machineRole && usesMetadata(cfg.Credentials) {
-		return Credentials{}, fmt.Errorf("%s needs the role of this machine or container", source)
+		return Credentials{}, fmt.Errorf("%s needs the role of this machine or container; %w", source, ErrMachineRole)
 	}
 	keys, err := cfg.Credentials.Retrieve(ctx)
 	if err != nil {

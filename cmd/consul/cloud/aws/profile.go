@@ -13,8 +13,18 @@ import (
 	"syscall"
 
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 
 	"github.com/actor-consul/consul/actors/lib/util/textfile"
+)
+
+var (
+	loneCR = regexp.MustCompile(`\r[^\r\n]`)
+
+	// These match more than the SDK accepts, in order to find what it has skipped.
+	sectionLine  = regexp.MustCompile(`^[^\w#;]*\[\s*(?:profile\s)?([^\]#;]*)`)
+	identityLine = regexp.MustCompile(
+		`(?i)^[^#;=]*\b(aws_access_key\w*|aws_secret\w*|credential_process|role_arn|sso_session|sso_start_url|login_session)[\s=:"']+[^\s=:"'#;]`)
 )
 
 // profile is the selected profile in AWS's shared files. The SDK skips what it cannot read, and continues with the machine's role, so
@@ -41,22 +51,51 @@ func (p *profile) load(ctx context.Context) (err error) {
 	})
 	p.Profile = name
 	missing, _ := errors.AsType[config.SharedConfigProfileNotExistError](err)
-	someKey := regexp.MustCompile(`(?m)^\[(profile )?` + regexp.QuoteMeta(name) + `\].*(\n[^\[\n].*|\n)*\naws_(access_key_id|secret_access_key) *= *\S`)
-	switch {
-	case err == nil && !p.Credentials.HasKeys() && p.RoleARN == "" && someKey.MatchString(p.text): // the other one is empty, for example
-		return fmt.Errorf("the profile %q has only one of aws_access_key_id and aws_secret_access_key", name)
-	case err == nil:
-		return nil
-	case missing.Profile != name:
-		return fmt.Errorf("cannot use the profile %q: %s", name, strings.Join(strings.Fields(err.Error()), " "))
-	case name != "default":
-		return fmt.Errorf("no profile %q in %s or %s", name, cmp.Or(env("AWS_CONFIG_FILE"), "~/.aws/config"),
-			cmp.Or(env("AWS_SHARED_CREDENTIALS_FILE"), "~/.aws/credentials"))
-	case selected != "": // the SDK requires a selected profile to exist
-		p.configFile, err = p.copyOf("[default]")
-		return err
+	configFile, credentialsFile := cmp.Or(env("AWS_CONFIG_FILE"), "~/.aws/config"), cmp.Or(env("AWS_SHARED_CREDENTIALS_FILE"), "~/.aws/credentials")
+	switch skipped := p.skipped(); {
+	case err != nil && missing.Profile != name:
+		return fmt.Errorf("cannot use the profile %q: %s; correct or remove that setting in %s or %s",
+			name, strings.Join(strings.Fields(err.Error()), " "), configFile, credentialsFile)
+	case err != nil && name != "default":
+		return fmt.Errorf("no profile %q in %s or %s; its section must be [profile %[1]s] in the first file or [%[1]s] in the second, without quotes",
+			name, configFile, credentialsFile)
+	case !strings.Contains(strings.Join(p.lines(name), ""), p.Credentials.AccessKeyID): // the SDK has missed the next section's start
+		return fmt.Errorf("the profile %q would get another section's keys in %s or %s; put each [section] alone on its line",
+			name, configFile, credentialsFile)
+	case skipped != "":
+		return fmt.Errorf("cannot use %s of the profile %q in %s or %s; give the profile one section, without quotes or other text on its line,"+
+			" and unindented \"name = value\" lines, with either both keys or neither", skipped, name, configFile, credentialsFile)
+	case err != nil && os.Getenv("AWS_PROFILE") != "":
+		// The SDK requires the profile to exist if AWS_PROFILE names it, but not if the equivalent AWS_DEFAULT_PROFILE does.
+		return errors.Join(os.Setenv("AWS_DEFAULT_PROFILE", name), os.Unsetenv("AWS_PROFILE"))
 	}
 	return nil
+}
+
+// skipped returns a setting that names an identity in the profile's text, if the SDK would use the machine's role regardless.
+func (p *profile) skipped() string {
+	if p.Credentials.HasKeys() || p.hasSession() || p.CredentialProcess+p.SourceProfileName+p.CredentialSource+p.WebIdentityTokenFile != "" {
+		return ""
+	}
+	for _, line := range p.lines(p.Profile) {
+		if m := identityLine.FindStringSubmatch(line); m != nil && (p.RoleARN == "" || !strings.EqualFold(m[1], "role_arn")) {
+			return m[1]
+		}
+	}
+	return ""
+}
+
+// lines returns the lines of all sections that seem to be meant for a profile.
+func (p *profile) lines(name string) (lines []string) {
+	section := ""
+	for line := range strings.Lines(p.text) {
+		if m := sectionLine.FindStringSubmatch(line); m != nil {
+			section = strings.Trim(m[1], "\"' \t\r\n")
+		} else if section == name {
+			lines = append(lines, line)
+		}
+	}
+	return lines
 }
 
 // read reads one of the files, and returns the path at which the SDK can read it.
@@ -77,13 +116,21 @@ func (p *profile) read(variable, name, selected string) (string, error) {
 	if err != nil || text == "" {
 		return "", err
 	}
-	p.text += text + "\n"
+	if loneCR.MatchString(text) {
+		return "", fmt.Errorf("%s has a line that ends in a lone carriage return; save it with LF or CRLF line endings", path)
+	}
+	p.text += "[default]\n" + text + "\n" // the section of any lines above the file's first
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
 		if raw, err := os.ReadFile(path); err == nil && strings.HasPrefix(strings.TrimSpace(string(raw)), text[:1]) { // no byte-order mark
 			return path, nil
 		}
 	}
-	return p.copyOf(text) // the SDK takes only paths, and cannot read a byte-order mark, or a pipe again
+	copied, err := p.copyOf(text) // the SDK takes only paths, and cannot read a byte-order mark, or a pipe again
+	if err != nil {
+		return "", fmt.Errorf("%s has a byte-order mark or is a pipe, so it needs a temporary copy: %w;"+
+			" save it as UTF-8 without the mark, or set TMPDIR to a writable directory", path, err)
+	}
+	return copied, nil
 }
 
 // copyOf writes a temporary file that only this user can read.
@@ -103,24 +150,34 @@ func (p *profile) removeCopies() {
 	}
 }
 
-// options make the SDK read the same files.
+// options make the SDK read the same files, and run their command in the same way.
 func (p *profile) options() []func(*config.LoadOptions) error {
 	return []func(*config.LoadOptions) error{
 		config.WithSharedConfigFiles([]string{p.configFile}), config.WithSharedCredentialsFiles([]string{p.credentialsFile}),
+		config.WithAssumeRoleCredentialOptions(func(o *stscreds.AssumeRoleOptions) { useProcess(o, p.command()) }),
 	}
 }
 
 // logsIn reports whether the profile assumes a role or uses a login session.
-func (p *profile) logsIn() bool {
-	return p.RoleARN+p.SSOSessionName+p.SSOStartURL+p.SSORoleName+p.LoginSession != ""
+func (p *profile) logsIn() bool { return p.RoleARN != "" || p.hasSession() }
+
+func (p *profile) hasSession() bool {
+	return p.SSOSessionName+p.SSOStartURL+p.SSORoleName+p.LoginSession != ""
 }
 
-// command returns credential_process as it is written. The SDK removes the quotes at both ends, even from `"a b" "c d"`.
+// command returns the credential_process of the profile, or of its last source_profile, as it is written. The SDK removes the quotes at
+// both ends, even from `"a b" "c d"`.
 func (p *profile) command() string {
-	for _, quote := range []string{`"`, "'"} {
-		if quoted := quote + p.CredentialProcess + quote; strings.Contains(p.text, quoted) {
-			return quoted
+	source := &p.SharedConfig
+	for source.Source != nil {
+		source = source.Source
+	}
+	for _, line := range p.lines(source.Profile) {
+		for _, quote := range []string{`"`, "'"} {
+			if quoted := quote + source.CredentialProcess + quote; identityLine.MatchString(line) && strings.Contains(line, quoted) {
+				return quoted
+			}
 		}
 	}
-	return p.CredentialProcess
+	return source.CredentialProcess
 }

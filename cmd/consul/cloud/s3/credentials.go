@@ -22,9 +22,12 @@ func findCredentials(cfg *Config) (*credentials.Credentials, error) {
 		return credentials.NewStaticV4(cfg.AccessKeyID, cfg.SecretAccessKey, cfg.SessionToken), nil
 	}
 	keys := credentials.New(&localKeys{region: cfg.Region}) // reads the files again after a rejection: see Bucket.explain
-	if _, err := keys.GetWithContext(nil); err != nil {
-		return nil, fmt.Errorf("no S3 credentials: %w; set access_key_id and secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,"+
-			" or put them in the credentials file; instance roles are not supported", err)
+	switch _, err := keys.GetWithContext(nil); {
+	case errors.Is(err, aws.ErrMachineRole):
+		return nil, fmt.Errorf("no S3 credentials: %w, so set access_key_id and secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,"+
+			" or put them in the credentials file", err)
+	case err != nil:
+		return nil, fmt.Errorf("no S3 credentials: %w", err)
 	}
 	return keys, nil
 }

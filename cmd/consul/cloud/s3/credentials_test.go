@@ -97,6 +97,35 @@ func TestCredentials(t *testing.T) {
 	}
 }
 
+// TestCredentialsRemedy checks that an error advises setting keys only if there are none.
+func TestCredentialsRemedy(t *testing.T) {
+	const keys, setKeys = "aws_access_key_id = file\naws_secret_access_key = s\n", "set access_key_id and secret_access_key"
+	for name, tt := range map[string]struct{ file, want string }{
+		"quoted name":     {"[profile \"my backup\"]\n" + keys, "must be [profile my backup] in the first file or [my backup] in the second, without quotes"},
+		"invalid setting": {"[profile my backup]\nretry_mode = legacy\n" + keys, "legacy; correct or remove that setting in "},
+		"no keys":         {"[profile my backup]\nregion = x\n", setKeys},
+		"machine's role":  {"[profile my backup]\nrole_arn = r\n", setKeys},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, key := range variables {
+				t.Setenv(key, "")
+			}
+			path := filepath.Join(t.TempDir(), "config")
+			if err := os.WriteFile(path, []byte(tt.file), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+			t.Setenv("AWS_PROFILE", "my backup")
+			t.Setenv("AWS_CONFIG_FILE", path)
+			t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
+			_, err := findCredentials(&Config{})
+			if err == nil || !strings.Contains(err.Error(), tt.want) || tt.want != setKeys && strings.Contains(err.Error(), setKeys) {
+				t.Errorf("error %v, want only the remedy %q", err, tt.want)
+			}
+		})
+	}
+}
+
 // TestRenewal checks when the credentials are retrieved again.
 func TestRenewal(t *testing.T) {
 	for _, tt := range []struct {
