@@ -86,7 +86,7 @@ func aclRoutes() []route {
 	at("/v1/acl/oidc/auth-url", withBody(post(aclOIDCAuthURL), defaultBody))
 	at("/v1/acl/oidc/callback", withBody(post(aclOIDCCallback), defaultBody))
 	at("/v1/internal/ui/oidc-auth-methods", get(aclOIDCMethods))
-	at("/v1/internal/ui/logout/", get(webLogoutRead), put(webLogout))
+	at("/v1/internal/ui/logout/", get(webLogoutCheck), put(webLogout))
 
 	at("/v1/acl/templated-policies", get(aclTemplates).needing(fixedRight(acl.ACLRead)))
 	at("/v1/acl/templated-policy/name/", get(aclTemplate).needing(fixedRight(acl.ACLRead)))

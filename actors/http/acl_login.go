@@ -128,3 +128,12 @@ var (
 		},
 	}.handle
 )
+
+// webLogoutCheck responds with false if the servers lack the method, because those record no logouts. Every page sends this request.
+func webLogoutCheck(r *request) (*answer, error) {
+	response, err := webLogoutRead(r)
+	if wire.IsUnknownMethod(err) {
+		return jsonAnswer(false), nil
+	}
+	return response, err
+}

@@ -333,7 +333,8 @@ func (a *api) checkAccess(r *request, rt *route) error {
 	case http.MethodGet, http.MethodHead, http.MethodOptions:
 		return nil
 	}
-	if len(a.cfg.AllowWriteFrom) == 0 || rt.ownWrites {
+	ownLogout := rt.path == "/v1/internal/ui/logout/" && r.RequestURI == "" // only the web interface omits RequestURI
+	if len(a.cfg.AllowWriteFrom) == 0 || rt.ownWrites || ownLogout {
 		return nil
 	}
 	if from, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -49,6 +50,21 @@ func TestKeyChangesAtAnOlderServer(t *testing.T) {
 	})
 	if got := call(s.api(t), "GET", "/v1/kv/app/?recurse&since=0", ""); got.Code != http.StatusNotImplemented {
 		t.Errorf("status %d, %q", got.Code, got.Body)
+	}
+}
+
+func TestLogoutCheckAtAnOlderServer(t *testing.T) {
+	for failure, want := range map[string]string{"rpc: can't find method ACL.WebLogoutRead": "200 false", "disk failure": "500 disk failure"} {
+		s := newTestAgent(t)
+		s.cfg.Invoker = dispatch.New(dispatch.Config{
+			Datacenter: "dc1", Client: true, View: s.fsm.View, Status: &s.status, Routes: oneServer(),
+			Call: func(context.Context, string, string, wire.Request, any) error { return wire.RemoteError(failure) },
+		})
+		got := call(s.withACLs(t), "GET", "/v1/internal/ui/logout/0123456789abcdef?stale", "")
+		status, text, _ := strings.Cut(want, " ")
+		if strconv.Itoa(got.Code) != status || !strings.Contains(got.Body.String(), text) {
+			t.Errorf("%s: %d %s, want %s", failure, got.Code, got.Body, want)
+		}
 	}
 }
 

@@ -47,6 +47,30 @@ func TestUI(t *testing.T) {
 	}
 }
 
+func TestLogoutOutsideTheWriteNetworks(t *testing.T) {
+	const secret = "44444444-aaaa-4aaa-8aaa-444444444444"
+	s := newTestAgent(t)
+	if got := call(s.withACLs(t), "PUT", "/v1/acl/bootstrap", `{"BootstrapSecret": "`+secret+`"}`); got.Code != http.StatusOK {
+		t.Fatalf("%d %s", got.Code, got.Body)
+	}
+	s.cfg.UI.Path, s.cfg.AllowWriteFrom = "/ui/", []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
+	a := s.api(t)
+	const contentType, form = "Content-Type", "application/x-www-form-urlencoded"
+	login := call(a, "POST", "/ui/~/login", "token="+secret, contentType, form).Result().Cookies()[0]
+	cookie, path := login.Name+"="+login.Value, "/v1/internal/ui/logout/"+login.Value[2:18] // the nonce follows the version
+
+	if got := call(a, "PUT", path+"?token="+secret, ""); got.Code != http.StatusForbidden {
+		t.Errorf("a logout through the API: %d %s", got.Code, got.Body)
+	}
+	if got := call(a, "POST", "/ui/dc1/acls/policies/create", "name=p", contentType, form, "Cookie", cookie); got.Code != http.StatusForbidden {
+		t.Errorf("another form: %d %s", got.Code, got.Body)
+	}
+	call(a, "POST", "/ui/~/logout", "", "Cookie", cookie)
+	if got := call(a, "GET", path, ""); strings.TrimSpace(got.Body.String()) != "true" {
+		t.Errorf("the logout was not recorded: %d %s", got.Code, got.Body)
+	}
+}
+
 func TestMissingUIDirectoryIsLogged(t *testing.T) {
 	dir := t.TempDir()
 	for dir, want := range map[string]int{dir: 0, filepath.Join(dir, "typo"): 1} {

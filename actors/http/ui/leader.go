@@ -37,6 +37,9 @@ func (r *pageRequest) askLeader(method string, u *url.URL, body []byte) (*respon
 	if !r.awaitLeader() {
 		return nil, noLeader()
 	}
+	if r.unchecked != nil && method != http.MethodGet {
+		return nil, r.unchecked
+	}
 	ctx, cancel := context.WithCancelCause(r.http.Context())
 	watched := make(chan struct{})
 	go func() {

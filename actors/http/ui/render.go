@@ -29,6 +29,9 @@ type frame struct {
 // view makes the view of a page.
 func (u *ui) view(r *pageRequest, p *page) *frame {
 	f := &frame{pageRequest: r, rights: map[right]bool{}}
+	if r.rejected {
+		return f
+	}
 	view, err := p.view(r)
 	var to redirect
 	switch {

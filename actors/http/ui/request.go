@@ -34,6 +34,8 @@ type pageRequest struct {
 	browser      string      // the value of formCookie; empty: the browser has none
 	secret       string      // of the user's token; empty: not logged in
 	ended        bool        // the login has expired
+	rejected     bool        // the logout check was rejected, so the page shows only that problem
+	unchecked    *Problem    // why no server has responded to a form's logout check; the form may then change only this agent
 	loginFailure string      // why single sign-on has just failed
 	user         *account    // nil: not asked for yet
 	datacenters  []menuEntry // nil: not asked for yet

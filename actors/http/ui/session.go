@@ -17,6 +17,8 @@ const (
 	loginCookie = "consul-login"
 	// loginTime is how long a login is valid.
 	loginTime = wire.WebLoginTime
+	// logoutCheckTimeout is how long a change waits for the logout check before it treats the servers as down.
+	logoutCheckTimeout = 5 * time.Second
 	// maxLoggedOut limits how many ended logins an agent remembers, in case the servers cannot record or report them.
 	maxLoggedOut = 1 << 16
 	logoutPath   = "/v1/internal/ui/logout/"
@@ -41,20 +43,32 @@ func (r *pageRequest) loginID() string {
 	return strings.Clone(c.Value[len(sealedVersion):sealedNonceEnd])
 }
 
-// isLoggedOut reports whether the user has logged out at any agent. If no server can tell, the login stays valid, so that pages work
-// during an outage and with older servers. A rate limit is not such a case, because any client can provoke one.
+// isLoggedOut reports whether the user has logged out at any agent. If no server responds, pages and changes to this agent still work.
+// A rate limit rejects the request, because any client can provoke one.
 func (r *pageRequest) isLoggedOut(secret string) (out bool) {
 	if r.ui.loggedOut.Contains(r.loginID()) {
 		return true
 	}
+	changes := r.http.Method == http.MethodPost && r.page.path != ""
 	user := *r
 	user.secret, user.until = secret, time.Now().Add(stalePatience)
-	got, err := user.call(r.http.Context(), http.MethodGet, address(logoutPath, r.loginID(), url.Values{"stale": {""}}), nil)
-	if e, ok := errors.AsType[*apiError](err); ok && e.status == http.StatusTooManyRequests {
-		r.problem = explain(err)
-		return true
+	if changes {
+		user.until = time.Now().Add(logoutCheckTimeout)
 	}
-	return err == nil && got.decode(&out) == nil && out
+	got, err := user.call(r.http.Context(), http.MethodGet, address(logoutPath, r.loginID(), url.Values{"stale": {""}}), nil)
+	if err == nil {
+		err = got.decode(&out)
+	}
+	if err == nil || r.page.path == "" { // logging in and out does not depend on the check
+		return out
+	}
+	switch p := explain(err); {
+	case p.Status == http.StatusTooManyRequests, changes && p.Status < http.StatusInternalServerError:
+		r.problem, r.rejected = p, true
+	case changes:
+		r.unchecked = p
+	}
+	return false
 }
 
 // account describes the user for the frame.

@@ -132,7 +132,7 @@ func TestLogoutAndTheServers(t *testing.T) {
 		"500 rpc error making call: rpc: can't find method ACL.WebLogout": {true, true},
 		"500 No known Consul servers":                                     {true, true},
 		"403 Endpoint is blocked by agent configuration":                  {true, true},
-		"429 too many requests":                                           {false, true},
+		"429 too many requests":                                           {true, true}, // see TestRateLimitedLogoutCheck
 		"403 ACL not found":                                               {true, false},
 	} {
 		api, login := cluster("web"), loginWith("s3cret")
@@ -148,6 +148,88 @@ func TestLogoutAndTheServers(t *testing.T) {
 		}
 		if got := tokenAt(api, h, "", login); got != "" {
 			t.Errorf("%v: the agent that handled the logout still uses the token %q", response, got)
+		}
+	}
+}
+
+// withLogoutCheck returns an API that gives a response to the logout check after a delay, and records the changes with their tokens.
+func withLogoutCheck(api http.Handler, delay time.Duration, response any) (_ http.Handler, changes *[]string) {
+	changes = new([]string)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPut {
+			*changes = append(*changes, r.URL.Path+" as "+r.Header.Get("X-Consul-Token"))
+		}
+		if r.Method != http.MethodGet || !strings.HasPrefix(r.URL.Path, logoutPath) {
+			api.ServeHTTP(w, r)
+			return
+		}
+		select {
+		case <-time.After(delay):
+			(&fakeAPI{answers: map[string]any{r.URL.Path: response}}).ServeHTTP(w, r)
+		case <-r.Context().Done():
+		}
+	}), changes
+}
+
+func TestChangesNeedTheLogoutCheck(t *testing.T) {
+	const policy, leave = "/v1/acl/policy as ", "/v1/agent/leave as "
+	for name, tt := range map[string]struct {
+		delay    time.Duration
+		response any
+		want     string
+	}{
+		"logged in":        {0, false, policy + "s3cret, " + leave + "s3cret"},
+		"logged in, slow":  {3 * time.Second, false, policy + "s3cret, " + leave + "s3cret"},
+		"logged out, slow": {3 * time.Second, true, policy + ", " + leave},
+		"no response":      {time.Hour, true, leave + "s3cret"},
+		"no servers":       {0, "500 No known Consul servers", leave + "s3cret"},
+		"rate limit":       {0, "429 too many requests", ""},
+		"blocked":          {0, "403 Endpoint is blocked by agent configuration", ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			api, changes := withLogoutCheck(cluster("web"), tt.delay, tt.response)
+			h, login := handler(api), loginWith("s3cret")
+			page := post(h, "/ui/dc1/acls/policies/create", url.Values{"name": {"p"}, "rules": {"typed"}}, "Cookie", login).Body.String()
+			shows(t, page, name, "typed</textarea>")
+			post(h, "/ui/dc1/agent/leave", nil, "Cookie", login)
+			if got := strings.Join(*changes, ", "); got != tt.want {
+				t.Errorf("%s: the changes are %q, want %q", name, got, tt.want)
+			}
+			if got := post(h, "/ui/~/login", url.Values{"token": {"other"}}, "Cookie", login); got.Code != http.StatusSeeOther {
+				t.Errorf("%s: logging in: %d %s", name, got.Code, got.Body)
+			}
+			*changes = nil
+			if got := post(h, "/ui/~/logout", nil, "Cookie", login); got.Code != http.StatusSeeOther || len(*changes) != 1 {
+				t.Errorf("%s: logging out: status %d, changes %q", name, got.Code, *changes)
+			}
+		})
+	}
+}
+
+func TestOwnMaintenanceWithoutLogoutCheck(t *testing.T) {
+	for _, page := range []string{"agent", "nodes/web/maintenance"} {
+		synctest.Test(t, func(t *testing.T) {
+			fake := at("web", cluster("web"))
+			fake.answers["/v1/agent/checks"], fake.answers["/v1/agent/maintenance"] = map[string]any{}, true
+			api, changes := withLogoutCheck(held(fake), 0, "500 No known Consul servers")
+			got := post(handler(api), "/ui/dc1/"+page, url.Values{"index": {"none"}, "enable": {"true"}}, "Cookie", loginWith("s3cret"))
+			if got.Code != http.StatusSeeOther || strings.Join(*changes, ", ") != "/v1/agent/maintenance as s3cret" {
+				t.Errorf("%s: status %d, changes %q", page, got.Code, *changes)
+			}
+		})
+	}
+}
+
+func TestRateLimitedLogoutCheck(t *testing.T) {
+	fake := cluster("web")
+	api, _ := withLogoutCheck(fake, 0, "429 too many requests")
+	got := get(handler(api), "/ui/dc1/services", "Cookie", loginWith("s3cret"))
+	if got.Code != http.StatusTooManyRequests || strings.Contains(got.Body.String(), "/services/web/instances") {
+		t.Errorf("%d %s", got.Code, got.Body)
+	}
+	for _, r := range fake.asked {
+		if r.Header.Get("X-Consul-Token") != "s3cret" {
+			t.Errorf("%s lacks the user's token", r.URL)
 		}
 	}
 }

@@ -204,6 +204,8 @@ func (u *ui) change(r *pageRequest, p *page) (done bool) {
 	to, err := "", u.parseForm(r.http)
 	switch {
 	case err != nil:
+	case r.rejected:
+		return false
 	case u.cfg.ReadOnly && p.path != "": // logging in and out changes nothing
 		err = readOnly
 	default:

@@ -39,6 +39,9 @@ func (f *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	answer, ok := f.answers[r.URL.Path]
 	if !ok {
 		answer = "404 "
+		if strings.HasPrefix(r.URL.Path, logoutPath) {
+			answer = false
+		}
 	}
 	if text, failed := answer.(string); failed {
 		var status int
