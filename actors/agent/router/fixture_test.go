@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,7 +56,8 @@ type agent struct {
 	faults map[string]error // by name
 	inUse  bool
 	probes map[string]int // by datacenter
-	actor  *routerActor   // read it only while all goroutines are blocked
+
+	leaderless atomic.Bool // a copy of the actor's field
 }
 
 func startAgent(t *testing.T, client bool, members int) *agent {
@@ -96,8 +98,12 @@ func startAgent(t *testing.T, client bool, members int) *agent {
 		return a.inUse && s == a.servers[0]
 	}
 	t.Cleanup(func() { time.Sleep(time.Second) }) // for silent probes
-	a.actor = New(cfg)().(*routerActor)
-	a.router = actortest.Spawn[messages.Router](t, actortest.System(t), func() actor.Actor { return a.actor }, Name)
+	inner := New(cfg)().(*routerActor)
+	observed := actor.ReceiveFunc(func(ctx actor.Context) {
+		inner.Receive(ctx)
+		a.leaderless.Store(inner.persistent.outage.leaderless)
+	})
+	a.router = actortest.Spawn[messages.Router](t, actortest.System(t), func() actor.Actor { return observed }, Name)
 	synctest.Wait()
 	a.servers = a.routes.Load().Servers[dc]
 	pass(1500 * time.Millisecond) // the first survey

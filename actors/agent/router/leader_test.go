@@ -33,7 +33,7 @@ func TestLeaderChecked(t *testing.T) {
 				// results returns whether the agent had a leader, without repetitions.
 				results := func() (found []bool) {
 					for range 4 * (usedInterval + 3*time.Second) / time.Second {
-						found = append(found, !a.actor.persistent.outage.leaderless)
+						found = append(found, !a.leaderless.Load())
 						pass(time.Second / 4)
 					}
 					return slices.Compact(found)

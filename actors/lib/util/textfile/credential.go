@@ -1,11 +1,11 @@
 package textfile
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"os"
 	"strings"
-	"bytes"
 )
 
 // MaxCredential limits the size of a file with a token, key or certificates. It is ample for a system's CA bundle.
