@@ -47,6 +47,12 @@ linters:
     rules:
       - path: _test\.go|actors/lib/actorkit/actortest/
         linters: [forbidigo, funlen]
+      - path: messages/protocols\.go # one comment describes each group of types
+        linters: [revive]
+        text: comment on exported type
+      - path: messages/protocols\.go # the field provides a method that only type constraints use
+        linters: [unused]
+        source: ToSelf
       - path: cmd/
         linters: [forbidigo]
       - linters: [staticcheck, revive]
