@@ -28,7 +28,7 @@ const (
 )
 
 // analyzed matches the packages whose types are needed to follow the proxy's reads.
-var analyzed = regexp.MustCompile(`^(` + dataplane + `.*|` + module + `messages(/wire|/mesh.*)?|` + client + `|cmp|iter|maps|slices|sync/atomic)$`)
+var analyzed = regexp.MustCompile(`^(` + dataplane + `.*|` + module + `(messages(/wire|/portclaim|/telemetry.*)?|actors/lib/mesh.*)|` + client + `|cmp|iter|maps|slices|sync/atomic)$`)
 
 // sources type-checks packages from their source. Other imports stay unresolved, which is much faster.
 type sources struct {
