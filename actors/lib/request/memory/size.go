@@ -77,6 +77,9 @@ func newSizer(t reflect.Type) sizer {
 		}
 		return listSizer(later(t.Elem()))
 	case reflect.Map:
+		if t == reflect.TypeFor[map[string]string]() {
+			return sizeOfStringMap
+		}
 		return mapSizer(later(t.Key()), later(t.Elem()))
 	default:
 		return sizeOfScalar
@@ -90,9 +93,9 @@ func later(t reflect.Type) func() sizer {
 
 func listSizer(element func() sizer) sizer {
 	return func(v reflect.Value) int64 {
-		size := int64(2)
+		size, sizeOf := int64(2), element()
 		for i := range v.Len() {
-			size += element()(v.Index(i)) + 1
+			size += sizeOf(v.Index(i)) + 1
 		}
 		return size
 	}
@@ -111,6 +114,15 @@ func mapSizer(key, element func() sizer) sizer {
 	}
 }
 
+// sizeOfStringMap is mapSizer for the most common map, without an allocation for each key and value.
+func sizeOfStringMap(v reflect.Value) int64 {
+	size := 2
+	for key, value := range v.Interface().(map[string]string) {
+		size += len(key) + len(value) + 6
+	}
+	return int64(size)
+}
+
 // structSizer returns a sizer that looks only at the fields whose sizes differ.
 func structSizer(t reflect.Type) sizer {
 	type field struct {
@@ -118,6 +130,7 @@ func structSizer(t reflect.Type) sizer {
 		size  sizer
 	}
 	var fields []field
+	var texts []int // the string fields, which need no call
 	fixed := int64(2)
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -126,7 +139,9 @@ func structSizer(t reflect.Type) sizer {
 		}
 		fixed += int64(len(f.Name)) + 4
 		switch f.Type.Kind() {
-		case reflect.String, reflect.Pointer, reflect.Interface, reflect.Struct, reflect.Slice, reflect.Array, reflect.Map:
+		case reflect.String:
+			texts, fixed = append(texts, i), fixed+2
+		case reflect.Pointer, reflect.Interface, reflect.Struct, reflect.Slice, reflect.Array, reflect.Map:
 			fields = append(fields, field{i, sizerOf(f.Type)})
 		default:
 			fixed += scalar
@@ -134,6 +149,9 @@ func structSizer(t reflect.Type) sizer {
 	}
 	return func(v reflect.Value) int64 {
 		size := fixed
+		for _, i := range texts {
+			size += int64(v.Field(i).Len())
+		}
 		for _, f := range fields {
 			size += f.size(v.Field(f.index))
 		}

@@ -37,6 +37,19 @@ func TestSizeOf(t *testing.T) {
 	}
 }
 
+// TestSizeOfStrings checks the shortcuts for strings against named types, which take none. Quotas depend on the exact sizes.
+func TestSizeOfStrings(t *testing.T) {
+	type labels map[string]string
+	for _, m := range []map[string]string{nil, {"": ""}, {"a": "bc", "def": "ghij"}} {
+		if got, want := SizeOf(m), SizeOf(labels(m)); got != want {
+			t.Errorf("%v: %d, want %d", m, got, want)
+		}
+	}
+	if got, want := SizeOf(struct{ A string }{"abc"}), SizeOf(struct{ A *string }{new("abc")}); got != want {
+		t.Errorf("a string field: %d, want %d", got, want)
+	}
+}
+
 func BenchmarkSizeOf(b *testing.B) {
 	one := wire.DirEntries{{Key: "key", Value: []byte("value")}}
 	for b.Loop() {
