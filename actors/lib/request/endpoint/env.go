@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-memdb"
@@ -155,8 +156,12 @@ func visible[T any](env *Env, meta *wire.QueryMeta, items []T, allows func(acl.R
 	if env.seesAll() {
 		return items
 	}
-	var seen []T
-	for _, item := range items {
+	hidden := slices.IndexFunc(items, func(item T) bool { return !allows(env.rights(), item) })
+	if hidden < 0 && len(items) > 0 {
+		return items
+	}
+	seen := append([]T(nil), items[:max(hidden, 0)]...)
+	for _, item := range items[hidden+1:] {
 		if allows(env.rights(), item) {
 			seen = append(seen, item)
 		}

@@ -39,8 +39,21 @@ func kvList(env *Env, args *wire.KeyRequest, reply *wire.IndexedDirEntries) erro
 	if len(reply.Entries) == 0 {
 		env.noKeys(env.View.LastTreeDeletion(args.Key))
 	}
-	reply.Entries = visible(env, &reply.QueryMeta, reply.Entries, func(a acl.Rights, e *wire.DirEntry) bool { return a.Allows(acl.KeyRead(e.Key)) })
+	if !readsTree(env, args.Key) {
+		reply.Entries = visible(env, &reply.QueryMeta, reply.Entries, func(a acl.Rights, e *wire.DirEntry) bool { return a.Allows(acl.KeyRead(e.Key)) })
+	}
 	return nil
+}
+
+// readsTree reports whether the caller may read every key with a prefix, so that no single key has to be checked. Under acl.trial,
+// each key is checked, so that the report names it.
+func readsTree(env *Env, prefix string) bool {
+	if g, ok := env.Rights.(*acl.Grant); ok {
+		if _, inTrial := g.Rights.(*acl.Trial); inTrial {
+			return false
+		}
+	}
+	return env.allows(acl.Right{Resource: acl.KeyResource, Access: acl.ReadPrefix, Name: prefix})
 }
 
 // KVListKeys returns the keys with a prefix, up to a separator.
@@ -50,13 +63,16 @@ func kvListKeys(env *Env, args *wire.KeyListRequest, reply *wire.IndexedKeyList)
 	if err := env.may(acl.KeyList(args.Prefix)); err != nil {
 		return err
 	}
-	separator := args.Seperator
-	if !env.seesAll() {
+	separator, readsAll := args.Seperator, readsTree(env, args.Prefix)
+	if !readsAll {
 		separator = "" // rules apply to whole keys, not to the part before the separator
 	}
 	reply.Index, reply.Keys = env.View.KVSListKeys(env.Watch, args.Prefix, separator)
 	if len(reply.Keys) == 0 {
 		env.noKeys(env.View.LastTreeDeletion(args.Prefix))
+	}
+	if readsAll {
+		return nil
 	}
 	reply.Keys = visible(env, &reply.QueryMeta, reply.Keys, func(a acl.Rights, key string) bool { return a.Allows(acl.KeyRead(key)) })
 	if separator == args.Seperator {
