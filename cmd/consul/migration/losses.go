@@ -189,12 +189,15 @@ func (t tally) addConfigEntry(record []byte) {
 		t.add(lost.kind, "", dropped, nil)
 		return
 	}
-	theirs := plainEntry(packed)
 	if _, err := wire.NewConfigEntry(kind, ""); err != nil {
-		t.add(lost.kind, "", noEffect, theirs)
+		t.add(lost.kind, "", noEffect, plainEntry(packed))
 		return
 	}
-	encoded, _ := (&wire.ConfigEntryRequest{Entry: wire.PlainEntry(request.Entry)}).MarshalBinary() // after an error, all fields count as lost
+	encoded, _ := (&wire.ConfigEntryRequest{Op: request.Op, Entry: wire.PlainEntry(request.Entry)}).MarshalBinary() // after an error, all fields count as lost
+	if bytes.Equal(packed, encoded) {
+		return
+	}
+	theirs := plainEntry(packed)
 	lost.compare("", theirs, plainEntry(encoded))
 	for path := range lost.problems {
 		t.add(lost.kind, path, noEffect, theirs)
