@@ -6,8 +6,12 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io/fs"
+	"net"
+	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/hashicorp/consul/api"
 
@@ -33,11 +37,17 @@ func NewAPIClient(cfg *api.Config) (_ *api.Client, err error) {
 		cfg.Token, cfg.TokenFile = cmp.Or(token, cfg.Token), os.DevNull // without a file, the client would read the environment's
 		defer func() { cfg.TokenFile = path }()
 	}
+	socket := strings.HasPrefix(cfg.Address, UnixScheme)
 	agent, err := api.NewClient(cfg)
-	if err == nil {
-		cfg.HttpClient.CheckRedirect = redirect.SameServer
+	if err != nil {
+		return nil, err
 	}
-	return agent, err
+	cfg.HttpClient.CheckRedirect = redirect.SameServer
+	host := (&url.URL{Host: cfg.Address}).Hostname()
+	if t, ok := cfg.HttpClient.Transport.(*http.Transport); ok && (socket || host == "localhost" || net.ParseIP(host).IsLoopback()) {
+		t.DisableCompression = true // on one machine, gzip takes longer than the transfer that it saves
+	}
+	return agent, nil
 }
 
 // LoadTLS is api.SetupTLSConfig, except that package textfile reads the files.

@@ -63,3 +63,19 @@ func TestFilesSavedByPowerShell(t *testing.T) {
 		t.Error("an empty CA file selects the system's CAs")
 	}
 }
+
+func TestCompressionOnlyAcrossMachines(t *testing.T) {
+	for address, want := range map[string]bool{
+		"127.0.0.1:8500": false, "https://localhost:8501/prefix": false, "[::1]:8500": false, "unix:///run/consul.sock": false,
+		"192.0.2.1:8500": true, "https://consul.example": true,
+	} {
+		cfg := api.DefaultConfig()
+		cfg.Address = address
+		if _, err := NewAPIClient(cfg); err != nil {
+			t.Fatal(err)
+		}
+		if got := !cfg.HttpClient.Transport.(*http.Transport).DisableCompression; got != want {
+			t.Errorf("%s: compression is %t, want %t", address, got, want)
+		}
+	}
+}

@@ -66,6 +66,9 @@ func Indent(text string) string {
 // sequences. Use it for all values from other agents, such as names and tags: they could
 // contain terminal escape sequences.
 func Printable(s string) string {
+	if !strings.ContainsFunc(s, func(r rune) bool { return r < ' ' || r > '~' }) {
+		return s
+	}
 	var b strings.Builder
 	for len(s) > 0 {
 		r, size := utf8.DecodeRuneInString(s)

@@ -99,9 +99,7 @@ func (c *kvGetCommand) listKeys(kv *api.KV, prefix string) int {
 	if err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
-	for _, key := range keys {
-		c.UI.Output(oneLine(key))
-	}
+	printEach(c.UI, keys, func(_ int, key string) string { return oneLine(key) })
 	return 0
 }
 
@@ -113,19 +111,32 @@ func (c *kvGetCommand) list(kv *api.KV, prefix string) int {
 	if err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
-	for i, pair := range pairs {
+	printEach(c.UI, pairs, func(i int, pair *api.KVPair) string {
 		switch {
 		case c.detailed && i > 0:
-			c.UI.Output("\n" + c.details(pair))
+			return "\n" + c.details(pair)
 		case c.detailed:
-			c.UI.Output(c.details(pair))
+			return c.details(pair)
 		case c.keys:
-			c.UI.Output(oneLine(pair.Key))
+			return oneLine(pair.Key)
 		default:
-			c.UI.Output(oneLine(pair.Key) + ":" + c.value(pair))
+			return oneLine(pair.Key) + ":" + c.value(pair)
 		}
-	}
+	})
 	return 0
+}
+
+// printEach prints a line for each item. It collects up to about 64 KiB of lines for each write.
+func printEach[T any](ui cli.UI, items []T, line func(int, T) string) {
+	var text []byte
+	for i, item := range items {
+		if text = append(text, line(i, item)...); len(text) < 64<<10 && i < len(items)-1 {
+			text = append(text, '\n')
+			continue
+		}
+		ui.Output(string(text))
+		text = text[:0]
+	}
 }
 
 // oneLine escapes a key that contains a line break or another control character, which a script would take for several keys

@@ -41,9 +41,7 @@ func (c *kvImportCommand) write(agent *api.Client, pairs []*api.KVPair) (written
 			}
 			return written, failure
 		}
-		for _, pair := range batch {
-			c.UI.Output("Imported: " + cli.Printable(pair.Key))
-		}
+		printEach(c.UI, batch, func(_ int, pair *api.KVPair) string { return "Imported: " + cli.Printable(pair.Key) })
 		written += len(batch)
 	}
 	return written, nil
