@@ -57,10 +57,7 @@ var (
 			args.Datacenter, args.AuthMethod = r.datacenter(), r.param("authmethod")
 			return nil
 		},
-		show: func(_ *request, reply *wire.ACLBindingRuleListResponse) (*answer, error) {
-			return jsonAnswer(orEmpty(reply.BindingRules)), nil
-		},
-	}.handle
+	}.list()
 
 	aclBindingRule = query[wire.ACLBindingRuleGetRequest, wire.ACLBindingRuleResponse]{
 		read: endpoint.ACLBindingRuleRead, noConsistencyHeader: true,

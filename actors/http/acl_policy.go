@@ -15,10 +15,7 @@ var (
 			args.Datacenter = r.datacenter()
 			return nil
 		},
-		show: func(_ *request, reply *wire.ACLPolicyListResponse) (*answer, error) {
-			return jsonAnswer(orEmpty(reply.Policies)), nil
-		},
-	}.handle
+	}.list()
 
 	aclPolicy = policyQuery("policy ID", func(r *request, args *wire.ACLPolicyGetRequest) { args.PolicyID = r.pathSuffix })
 

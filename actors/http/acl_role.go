@@ -12,10 +12,7 @@ var (
 			args.Datacenter, args.Policy = r.datacenter(), r.param("policy")
 			return nil
 		},
-		show: func(_ *request, reply *wire.ACLRoleListResponse) (*answer, error) {
-			return jsonAnswer(orEmpty(reply.Roles)), nil
-		},
-	}.handle
+	}.list()
 
 	aclRole = roleQuery("role ID", func(r *request, args *wire.ACLRoleGetRequest) { args.RoleID = r.pathSuffix })
 

@@ -16,10 +16,7 @@ var (
 			args.Policy, args.Role, args.AuthMethod, args.ServiceName = r.param("policy"), r.param("role"), r.param("authmethod"), r.param("servicename")
 			return nil
 		},
-		show: func(_ *request, reply *wire.ACLTokenListResponse) (*answer, error) {
-			return jsonAnswer(orEmpty(reply.Tokens)), nil
-		},
-	}.handle
+	}.list()
 
 	aclTokenSelf = query[wire.ACLTokenGetRequest, wire.ACLTokenResponse]{
 		read: endpoint.ACLTokenRead, noConsistencyHeader: true,

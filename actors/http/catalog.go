@@ -7,6 +7,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -16,10 +17,7 @@ import (
 var (
 	catalogNodes = query[wire.DCSpecificRequest, wire.IndexedNodes]{
 		read: endpoint.ListNodes, args: datacenterArgs, cacheable: true, encodingName: encodedAs("nodes"), tenancy: refusePartition,
-		show: func(_ *request, reply *wire.IndexedNodes) (*answer, error) {
-			return jsonAnswer(orEmpty(reply.Nodes)), nil
-		},
-	}.handle
+	}.list()
 
 	catalogServices = query[wire.DCSpecificRequest, wire.IndexedServices]{
 		read: endpoint.ListServices, args: datacenterArgs, agentCache: true, cacheable: true, encodingName: encodedAs("services"),
@@ -29,14 +27,11 @@ var (
 			}
 			return jsonAnswer(reply.Services), nil
 		},
-	}.handle
+	}.list()
 
 	catalogService = query[wire.ServiceSpecificRequest, wire.IndexedServiceNodes]{
 		read: endpoint.ServiceNodes, args: serviceArgs, agentCache: true, cacheable: true, encodingName: encodedAs("service"),
-		show: func(_ *request, reply *wire.IndexedServiceNodes) (*answer, error) {
-			return jsonAnswer(mapItems(reply.ServiceNodes, instanceWithTags)), nil
-		},
-	}.handle
+	}.list()
 
 	catalogNode = query[wire.NodeSpecificRequest, wire.IndexedNodeServices]{
 		read: endpoint.NodeServices, args: nodeArgs, cacheable: true, encodingName: encodedAs("node"),
@@ -46,7 +41,7 @@ var (
 			}
 			services := make(map[string]*wire.NodeService, len(reply.NodeServices.Services))
 			for id, s := range reply.NodeServices.Services {
-				services[id] = serviceWithTags(s)
+				services[id] = render.Service(s)
 			}
 			return jsonAnswer(&wire.NodeServices{Node: reply.NodeServices.Node, Services: services}), nil
 		},
@@ -57,7 +52,7 @@ var (
 		show: func(_ *request, reply *wire.IndexedNodeServiceList) (*answer, error) {
 			list := reply.NodeServices
 			if list.Node != nil {
-				list.Services = mapItems(list.Services, serviceWithTags)
+				list.Services = render.MapItems(list.Services, render.Service)
 			}
 			return jsonAnswer(&list), nil
 		},

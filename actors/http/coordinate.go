@@ -11,11 +11,15 @@ import (
 // The routes below /v1/coordinate: https://developer.hashicorp.com/consul/api-docs/coordinate.
 var (
 	coordinateNodes = query[wire.DCSpecificRequest, wire.IndexedCoordinates]{
-		read: endpoint.CoordinateListNodes, noConsistencyHeader: true, tenancy: refusePartition, args: datacenterArgs,
+		read: endpoint.CoordinateListNodes, noConsistencyHeader: true, tenancy: refusePartition,
+		args: func(r *request, args *wire.DCSpecificRequest) error {
+			args.AcceptsJSON = args.AcceptsJSON && !r.has("segment") // servers do not select by it
+			return datacenterArgs(r, args)
+		},
 		show: func(r *request, reply *wire.IndexedCoordinates) (*answer, error) {
 			return jsonAnswer(inSegment(r, reply.Coordinates)), nil
 		},
-	}.handle
+	}.list()
 
 	coordinateNode = query[wire.NodeSpecificRequest, wire.IndexedCoordinates]{
 		read: endpoint.CoordinateNode, noConsistencyHeader: true, tenancy: refusePartition, args: nodeArgs,

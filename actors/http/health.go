@@ -8,17 +8,17 @@ import (
 // The routes below /v1/health: https://developer.hashicorp.com/consul/api-docs/health.
 var (
 	healthNode = query[wire.NodeSpecificRequest, wire.IndexedHealthChecks]{
-		read: endpoint.NodeChecks, args: nodeArgs, show: showChecks, cacheable: true, encodingName: encodedAs("checks"),
-	}.handle
+		read: endpoint.NodeChecks, args: nodeArgs, cacheable: true, encodingName: encodedAs("checks"),
+	}.list()
 
 	healthChecks = query[wire.ServiceSpecificRequest, wire.IndexedHealthChecks]{
-		read: endpoint.ServiceChecks, show: showChecks, cacheable: true, encodingName: encodedAs("checks"),
+		read: endpoint.ServiceChecks, cacheable: true, encodingName: encodedAs("checks"),
 		args: func(r *request, args *wire.ServiceSpecificRequest) error {
 			err := serviceArgs(r, args)
 			args.ServiceTags, args.TagFilter = nil, false // this route ignores ?tag
 			return err
 		},
-	}.handle
+	}.list()
 
 	// healthChanges answers with the last changes of checks. Consul has no such route.
 	healthChanges = query[wire.DCSpecificRequest, wire.IndexedStatusChanges]{
@@ -29,7 +29,7 @@ var (
 	}.handle
 
 	healthState = query[wire.ChecksInStateRequest, wire.IndexedHealthChecks]{
-		read: endpoint.ChecksInState, show: showChecks, cacheable: true, encodingName: encodedAs("checks"),
+		read: endpoint.ChecksInState, cacheable: true, encodingName: encodedAs("checks"),
 		args: func(r *request, args *wire.ChecksInStateRequest) error {
 			if r.pathSuffix == "" {
 				return missing("check state")
@@ -40,34 +40,12 @@ var (
 			args.NodeMetaFilters = r.nodeMeta()
 			return nil
 		},
-	}.handle
+	}.list()
 
 	healthService = query[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{
-		plainErrors: true, read: endpoint.HealthServiceNodes, args: serviceArgs, agentCache: true, cacheable: true,
-		show: showInstances, encodingName: instancesEncoding,
-	}.handle
+		plainErrors: true, read: endpoint.HealthServiceNodes, args: serviceArgs, agentCache: true, cacheable: true, encodingName: instancesEncoding,
+	}.list()
 )
-
-func showChecks(_ *request, reply *wire.IndexedHealthChecks) (*answer, error) {
-	return jsonAnswer(mapItems(reply.HealthChecks, checkWithTags)), nil
-}
-
-func showInstances(r *request, reply *wire.IndexedCheckServiceNodes) (*answer, error) {
-	filter := healthFilter(r)
-	shown := make(wire.CheckServiceNodes, 0, len(reply.Nodes))
-	for _, n := range reply.Nodes {
-		if filter.Allows(n.Checks) {
-			shown = append(shown, instanceForAPI(n))
-		}
-	}
-	return jsonAnswer(shown), nil
-}
-
-// instanceForAPI returns an instance with empty lists instead of nil.
-func instanceForAPI(n wire.CheckServiceNode) wire.CheckServiceNode {
-	n.Checks, n.Service = mapItems(n.Checks, checkWithTags), serviceWithTags(n.Service)
-	return n
-}
 
 // healthFilter returns which instances the client wants. Consul has no ?not-critical: it leaves out the instances that DNS
 // leaves out, too.
@@ -82,7 +60,7 @@ func healthFilter(r *request) wire.HealthFilterType {
 	}
 }
 
-// instancesEncoding names the encoding that showInstances makes for a request.
+// instancesEncoding names the encoding of the instances for a request.
 func instancesEncoding(r *request) string {
 	switch healthFilter(r) {
 	case wire.HealthFilterPassing:

@@ -12,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/request/healthstream"
 	"github.com/actor-consul/consul/actors/lib/request/limits"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -73,7 +74,7 @@ func instanceEncoder(wanAddresses bool) func(wire.CheckServiceNode) ([]byte, err
 			n.Node, n.Service = new(*n.Node), new(*n.Service)
 			translateInstances(wire.CheckServiceNodes{n})
 		}
-		return json.Marshal(new(instanceForAPI(n)))
+		return json.Marshal(new(render.Instance(n)))
 	}
 }
 

@@ -23,7 +23,7 @@ var (
 
 	kvRecurse = query[wire.KeyRequest, wire.IndexedDirEntries]{
 		plainErrors: true, read: endpoint.KVList, noConsistencyHeader: true, args: keyArgs, show: showEntries, cacheable: true, encodingName: encodedAs("entries"),
-	}.handle
+	}.list()
 
 	kvKeys = query[wire.KeyListRequest, wire.IndexedKeyList]{
 		plainErrors: true, read: endpoint.KVListKeys, noConsistencyHeader: true, cacheable: true, encodingName: encodedAs("keys"),
@@ -40,9 +40,9 @@ var (
 			if len(reply.Keys) == 0 && r.pathSuffix != "" {
 				return &answer{status: http.StatusNotFound}, nil
 			}
-			return jsonAnswer(orEmpty(reply.Keys)), nil
+			return showList(r, reply)
 		},
-	}.handle
+	}.list()
 
 	kvPut = command[wire.KVSRequest, bool]{
 		write: endpoint.KVApply,
@@ -103,7 +103,7 @@ func showEntries(r *request, reply *wire.IndexedDirEntries) (*answer, error) {
 			header: http.Header{"Content-Security-Policy": {"sandbox"}},
 		}, nil
 	}
-	return jsonAnswer(mapItems(reply.Entries, entryWithNull)), nil
+	return showList(r, reply)
 }
 
 // entriesEncoding names the encoding that showEntries makes for one key.

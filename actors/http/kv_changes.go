@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -19,7 +20,7 @@ var kvChangesQuery = query[wire.KeyChangesRequest, wire.IndexedKeyChanges]{
 	plainErrors: true, read: endpoint.KVChanges, args: keyChangesArgs,
 	show: func(_ *request, reply *wire.IndexedKeyChanges) (*answer, error) {
 		c := reply.Changes
-		c.DeletedPrefixes, c.Deleted, c.Entries = orEmpty(c.DeletedPrefixes), orEmpty(c.Deleted), orEmpty(mapItems(c.Entries, entryWithNull))
+		c.DeletedPrefixes, c.Deleted, c.Entries = orEmpty(c.DeletedPrefixes), orEmpty(c.Deleted), orEmpty(render.MapItems(c.Entries, render.Entry))
 		return jsonAnswer(c), nil
 	},
 }

@@ -17,10 +17,7 @@ var (
 			args.Connect = true
 			return serviceArgs(r, args)
 		},
-		show: func(_ *request, reply *wire.IndexedServiceNodes) (*answer, error) {
-			return jsonAnswer(mapItems(reply.ServiceNodes, instanceWithTags)), nil
-		},
-	}.handle
+	}.list()
 
 	catalogGatewayServices = query[wire.ServiceSpecificRequest, wire.IndexedGatewayServices]{
 		read: endpoint.GatewayServices,
@@ -36,22 +33,20 @@ var (
 	}.handle
 
 	healthConnect = query[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{
-		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true,
-		show: showInstances, encodingName: instancesEncoding,
+		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true, encodingName: instancesEncoding,
 		args: func(r *request, args *wire.ServiceSpecificRequest) error {
 			args.Connect = true
 			return serviceArgs(r, args)
 		},
-	}.handle
+	}.list()
 
 	healthIngress = query[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{
-		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true,
-		show: showInstances, encodingName: instancesEncoding,
+		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true, encodingName: instancesEncoding,
 		args: func(r *request, args *wire.ServiceSpecificRequest) error {
 			args.Ingress = true
 			return serviceArgs(r, args)
 		},
-	}.handle
+	}.list()
 )
 
 // virtualIPRequest lists a service's manual virtual IPs.

@@ -15,16 +15,16 @@ import (
 // The routes below /v1/query: https://developer.hashicorp.com/consul/api-docs/query.
 var (
 	queryList = query[wire.DCSpecificRequest, wire.IndexedPreparedQueries]{
-		read: endpoint.PreparedQueryList, tenancy: ignoreTenancy, args: datacenterArgs, show: showQueries,
-	}.handle
+		read: endpoint.PreparedQueryList, tenancy: ignoreTenancy, args: datacenterArgs,
+	}.list()
 
 	queryGet = query[wire.PreparedQuerySpecificRequest, wire.IndexedPreparedQueries]{
-		read: endpoint.PreparedQueryGet, tenancy: ignoreTenancy, show: showQueries,
+		read: endpoint.PreparedQueryGet, tenancy: ignoreTenancy,
 		args: func(r *request, args *wire.PreparedQuerySpecificRequest) error {
 			args.Datacenter, args.QueryID = r.datacenter(), r.pathSuffix
 			return nil
 		},
-	}.handle
+	}.list()
 
 	queryExecute = operation[wire.PreparedQueryExecuteRequest, wire.PreparedQueryExecuteResponse]{
 		do: dispatch.PreparedQueryExecute, args: executeArgs, show: showExecuted, metaOfErrors: true,
@@ -120,10 +120,6 @@ func executeArgs(r *request, args *wire.PreparedQueryExecuteRequest) error {
 	}
 	args.Connect = r.flag("connect")
 	return nil
-}
-
-func showQueries(_ *request, reply *wire.IndexedPreparedQueries) (*answer, error) {
-	return jsonAnswer(orEmpty(reply.Queries)), nil
 }
 
 func showExecuted(r *request, reply *wire.PreparedQueryExecuteResponse) (*answer, error) {

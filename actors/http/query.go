@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -33,6 +34,7 @@ type query[A, R any] struct {
 	noConsistencyHeader bool // leave out X-Consul-Effective-Consistency, as Consul does here
 	agentCache          bool // Consul's agent caches this read: answer ?cached with X-Cache
 	plainErrors         bool // errors have no headers about the index and the leader, as in Consul here
+	acceptsJSON         bool // set by list
 }
 
 // tenancyRule says whether a request may name a namespace or a partition. They are a feature of
@@ -45,6 +47,22 @@ const (
 	ignoreTenancy                      // accept the default of both
 )
 
+// list returns the handler of a query that responds with render.List of its reply. A server may encode that list, unless it is empty,
+// and show is then skipped. show is optional.
+func (q query[A, R]) list() handler {
+	if q.acceptsJSON = true; q.show == nil {
+		q.show = showList[R]
+	}
+	return q.handle
+}
+
+func showList[R any](r *request, reply *R) (*answer, error) {
+	if list := render.List(any(reply).(wire.Reply), healthFilter(r)); list != nil {
+		return jsonAnswer(list), nil
+	}
+	return jsonAnswer([]struct{}{}), nil
+}
+
 // handle answers a request. It is a handler.
 func (q query[A, R]) handle(r *request) (*answer, error) {
 	if err := r.checkTenancy(q.tenancy); err != nil {
@@ -54,6 +72,10 @@ func (q query[A, R]) handle(r *request) (*answer, error) {
 	opts := any(args).(wire.Read).Options()
 	if err := r.options(opts); err != nil {
 		return nil, err
+	}
+	translates := r.api.cfg.TranslateWANAddrs && r.datacenter() != r.api.cfg.Facts.Datacenter
+	if q.acceptsJSON && !translates && !opts.UseCache { // ?cached keeps the decoded reply for an outage
+		opts.AcceptsJSON, opts.JSONHealthFilter = true, healthFilter(r)
 	}
 	if err := q.args(r, args); err != nil {
 		return nil, err
@@ -73,9 +95,12 @@ func (q query[A, R]) handle(r *request) (*answer, error) {
 
 // answer makes the answer for a result, with the headers of a read. It uses the cached encoding if there is one.
 func (q query[A, R]) answer(r *request, opts *wire.QueryOptions, result dispatch.Result[R]) (ans *answer, err error) {
-	if result.Cached == nil || q.encodingName == nil {
+	switch {
+	case result.Meta.JSON != nil:
+		ans = jsonAnswer(encodedJSON(result.Meta.JSON))
+	case result.Cached == nil || q.encodingName == nil:
 		ans, err = q.show(r, result.Own())
-	} else {
+	default:
 		e := q.sharedEncoding(r, result)
 		ans, err = &answer{encoding: e}, e.err
 	}

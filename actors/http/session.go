@@ -26,20 +26,20 @@ type sessionLock struct {
 // The routes below /v1/session: https://developer.hashicorp.com/consul/api-docs/session.
 var (
 	sessionInfo = query[wire.SessionSpecificRequest, wire.IndexedSessions]{
-		read: endpoint.SessionGet, noConsistencyHeader: true, args: sessionArgs, show: showSessions,
-	}.handle
+		read: endpoint.SessionGet, noConsistencyHeader: true, args: sessionArgs,
+	}.list()
 
 	sessionList = query[wire.SessionSpecificRequest, wire.IndexedSessions]{
-		read: endpoint.SessionList, noConsistencyHeader: true, show: showSessions,
+		read: endpoint.SessionList, noConsistencyHeader: true,
 		args: func(r *request, args *wire.SessionSpecificRequest) error {
 			args.Datacenter = r.datacenter()
 			return nil
 		},
-	}.handle
+	}.list()
 
 	sessionNode = query[wire.NodeSpecificRequest, wire.IndexedSessions]{
-		read: endpoint.NodeSessions, noConsistencyHeader: true, args: nodeArgs, show: showSessions,
-	}.handle
+		read: endpoint.NodeSessions, noConsistencyHeader: true, args: nodeArgs,
+	}.list()
 
 	// sessionLocks answers with the keys that sessions have locked. Consul has no such route.
 	sessionLocks = query[wire.DCSpecificRequest, wire.IndexedDirEntries]{
@@ -89,10 +89,6 @@ func sessionArgs(r *request, args *wire.SessionSpecificRequest) error {
 	args.Datacenter = r.datacenter()
 	args.SessionID, args.Session = r.pathSuffix, r.pathSuffix
 	return nil
-}
-
-func showSessions(_ *request, reply *wire.IndexedSessions) (*answer, error) {
-	return jsonAnswer(orEmpty(reply.Sessions)), nil
 }
 
 // createSessionArgs reads the new session from the body. What the body does not mention has its default: a session depends

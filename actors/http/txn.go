@@ -13,6 +13,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/actors/lib/rules/unknownfield"
 	"github.com/actor-consul/consul/messages/wire"
@@ -201,7 +202,7 @@ func unknownVerb(op *wire.TxnOp) bool {
 func txnAnswer(reply any, results wire.TxnResults, errs wire.TxnErrors) *answer {
 	for _, result := range results {
 		if result.KV != nil {
-			result.KV = entryWithNull(result.KV)
+			result.KV = render.Entry(result.KV)
 		}
 	}
 	ans := jsonAnswer(reply)

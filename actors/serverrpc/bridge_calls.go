@@ -321,11 +321,12 @@ func (s *callStream) refuse(req *frame.RequestHeader, why error) error {
 // answer writes an answer. If that fails, it closes the stream.
 func (s *callStream) answer(call *call, shared *querycache.Answer, result error) {
 	var m frame.Message
+	var list []byte
 	var err error
-	canceled := call.share.Run(s.ctx, func() { m, err = s.encode(call, shared, result) })
+	canceled := call.share.Run(s.ctx, func() { m, list, err = s.encode(call, shared, result) })
 	if err = cmp.Or(canceled, err); err == nil {
-		call.share.Sent(len(m.Bytes()))
-		err = s.write(m.Bytes())
+		call.share.Sent(len(m.Bytes()) + len(list))
+		err = s.write(m.Bytes(), list)
 		m.Free()
 	}
 	if err != nil {
@@ -334,42 +335,56 @@ func (s *callStream) answer(call *call, shared *querycache.Answer, result error)
 	}
 }
 
-// encode returns the response with the call's reply, or with its error.
-func (s *callStream) encode(call *call, shared *querycache.Answer, err error) (frame.Message, error) {
-	reply := encodedOnce(shared, call.reply)
-	resp := frame.ResponseHeader{ServiceMethod: call.ServiceMethod, Seq: call.Seq}
-	size := memory.SizeOf(reply)
+// encode returns the response with the call's reply, or with its error. list is the JSON that follows the message, or nil.
+func (s *callStream) encode(call *call, shared *querycache.Answer, err error) (_ frame.Message, list []byte, _ error) {
+	var reply any
+	var size int64
 	if err == nil {
-		if err = call.memory.Take(s.ctx, size); errors.Is(err, messages.ErrOverloaded) {
+		if list, err = call.listAsJSON(s.ctx, shared); list != nil {
+			reply = call.reply.(wire.Reply).Meta()
+		} else if err == nil {
+			reply = encodedOnce(shared, call.reply)
+			size = memory.SizeOf(reply)
+			err = call.memory.Take(s.ctx, size)
+		}
+		if errors.Is(err, messages.ErrOverloaded) {
 			err = fmt.Errorf("%w: %w", wire.ErrRetryElsewhere, err)
 		}
 	}
+	resp := frame.ResponseHeader{ServiceMethod: call.ServiceMethod, Seq: call.Seq}
 	if err != nil {
 		metric.RPCRequestError.Add(1)
 		if errors.Is(err, wire.ErrRetryElsewhere) || errors.Is(err, wire.ErrRetryLater) || errors.Is(err, messages.ErrOverloaded) {
 			call.share.Reject()
 		}
-		resp.Error, reply, size = err.Error(), struct{}{}, 0
+		resp.Error, reply, list, size = err.Error(), struct{}{}, nil, 0
 	}
+	resp.JSONSize = len(list)
 	m, err := frame.NewMessage(&resp, reply, int(size)+len(resp.ServiceMethod)+len(resp.Error)+headerSize)
-	call.memory.Keep(int64(len(m.Bytes())))
+	call.memory.Keep(int64(len(m.Bytes()) + len(list)))
 	if err != nil {
 		resp.Error = "the reply cannot be encoded: " + err.Error()
 		m, err = frame.NewMessage(&resp, struct{}{}, 0)
 	}
-	return m, err
+	return m, list, err
 }
 
 // headerSize is the length of a frame.ResponseHeader without its texts, and a little more.
 const headerSize = 64
 
-func (s *callStream) write(b []byte) error {
+// write sends a message and the JSON that follows it. A short list shares the message's system call.
+func (s *callStream) write(message, list []byte) error {
+	if len(list) < writePart {
+		message, list = append(message, list...), nil
+	}
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
-	for part := range slices.Chunk(b, writePart) {
-		_ = s.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // if this fails, the write fails, too
-		if _, err := s.nc.Write(part); err != nil {
-			return err
+	for _, b := range [][]byte{message, list} {
+		for part := range slices.Chunk(b, writePart) {
+			_ = s.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // if this fails, the write fails, too
+			if _, err := s.nc.Write(part); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

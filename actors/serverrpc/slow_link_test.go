@@ -57,7 +57,7 @@ func TestSlowLink(t *testing.T) {
 				if !errors.Is(err, tt.want) {
 					t.Errorf("the request ends with %v, want %v", err, tt.want)
 				}
-				if err := s.write(make([]byte, 4*writePart)); !errors.Is(err, tt.want) {
+				if err := s.write(make([]byte, 4*writePart), nil); !errors.Is(err, tt.want) {
 					t.Errorf("the answer ends with %v, want %v", err, tt.want)
 				}
 				_ = near.Close()

@@ -65,6 +65,11 @@ type QueryOptions struct {
 	// AllowNotModifiedResponse lets the server omit a result that the client already
 	// has (QueryMeta.NotModified).
 	AllowNotModifiedResponse bool
+
+	// AcceptsJSON lets the server send a list as the HTTP API's JSON (QueryMeta.JSON). JSONHealthFilter selects the service instances
+	// in that JSON. Consul and earlier releases ignore both.
+	AcceptsJSON      bool             `json:"-" codec:",omitempty"`
+	JSONHealthFilter HealthFilterType `json:"-" codec:",omitempty"`
 }
 
 // Options returns o. Every read embeds QueryOptions and so has this method.
@@ -141,6 +146,8 @@ type QueryMeta struct {
 	// ResultsFilteredByACLs reports that the token did not permit some of the
 	// results, which were removed.
 	ResultsFilteredByACLs bool
+	// JSON replaces the reply's list if a server has encoded it; see QueryOptions.AcceptsJSON. It is sent after the reply.
+	JSON []byte `codec:"-" json:"-"`
 }
 
 // Meta returns m. Every reply embeds QueryMeta and so has this method.

@@ -156,6 +156,12 @@ func (s *stream) readAnswer(ctx context.Context, reply any) error {
 	if resp.Error != "" {
 		return RemoteError(resp.Error)
 	}
+	if list, ok := reply.(wire.Reply); ok && resp.JSONSize > 0 {
+		if err = s.in.Decode(body, list.Meta()); err == nil {
+			list.Meta().JSON, err = s.in.Raw(resp.JSONSize)
+		}
+		return err
+	}
 	size := int64(len(body))
 	if err := account.Take(ctx, size); err != nil {
 		return err

@@ -104,6 +104,24 @@ func (r *Reader) Body() ([]byte, error) {
 	return b, err
 }
 
+// Raw reads the size bytes that follow a body; see ResponseHeader.JSONSize. It calls Grow for all of them first. After an error the
+// stream cannot be used any more.
+func (r *Reader) Raw(size int) ([]byte, error) {
+	if size > r.limits.Bytes {
+		return nil, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, r.limits.Bytes)
+	}
+	if r.Grow != nil {
+		if err := r.Grow(size); err != nil {
+			return nil, err
+		}
+	}
+	b := make([]byte, size)
+	if _, err := io.ReadFull(r.r, b); err != nil {
+		return nil, err
+	}
+	return b, nil
+}
+
 // Decode decodes a body into out, a pointer to a zero value. Fields that out does not have
 // are ignored. out does not refer to the bytes of body.
 func (r *Reader) Decode(body []byte, out any) error { return decode(body, r.limits.Bytes, out) }

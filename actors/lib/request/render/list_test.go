@@ -1,4 +1,4 @@
-package http
+package render
 
 import (
 	"testing"
@@ -13,18 +13,18 @@ func TestMapItems(t *testing.T) {
 	withoutTags := &wire.ServiceNode{Node: "b"}
 	state := wire.ServiceNodes{withTags, withoutTags}
 
-	got := mapItems(state, instanceWithTags)
+	got := MapItems(state, instanceWithTags)
 	if got[0] != withTags || got[1] == withoutTags || got[1].ServiceTags == nil || got[1].Node != "b" {
-		t.Errorf("mapItems = %+v", got)
+		t.Errorf("MapItems = %+v", got)
 	}
 	if state[1] != withoutTags || withoutTags.ServiceTags != nil {
 		t.Error("the state was changed")
 	}
 	unchanged := wire.ServiceNodes{withTags}
-	if got := mapItems(unchanged, instanceWithTags); &got[0] != &unchanged[0] {
+	if got := MapItems(unchanged, instanceWithTags); &got[0] != &unchanged[0] {
 		t.Error("a list was copied although no item changed")
 	}
-	if got := mapItems(wire.ServiceNodes(nil), instanceWithTags); got == nil {
+	if got := MapItems(wire.ServiceNodes(nil), instanceWithTags); got == nil {
 		t.Error("nil was not replaced by an empty list")
 	}
 }

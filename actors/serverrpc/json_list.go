@@ -1,0 +1,41 @@
+package serverrpc
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/actor-consul/consul/actors/lib/request/memory"
+	"github.com/actor-consul/consul/actors/lib/request/querycache"
+	"github.com/actor-consul/consul/actors/lib/request/render"
+	"github.com/actor-consul/consul/messages/wire"
+)
+
+// listAsJSON returns the list in a call's reply as JSON, or nil if the reply must be sent as usual. answer may be nil; see encodedOnce.
+func (c *call) listAsJSON(ctx context.Context, answer *querycache.Answer) ([]byte, error) {
+	args, isRead := c.args.(wire.Read)
+	reply, hasMeta := c.reply.(wire.Reply)
+	if !isRead || !hasMeta || !args.Options().AcceptsJSON {
+		return nil, nil
+	}
+	health := args.Options().JSONHealthFilter
+	if forwarded := reply.Meta().JSON; forwarded != nil || health < wire.HealthFilterNone || health > wire.HealthFilterPassing {
+		return forwarded, nil
+	}
+	if answer != nil {
+		shared, _ := answer.Encoding(fmt.Sprint("json ", health), func() (any, int) {
+			list := render.List(reply, health)
+			if list == nil || memory.SizeOf(list) > maxSharedReply {
+				return nil, 0
+			}
+			encoded, _ := render.JSON(context.Background(), list) // after an error, each call gets its own below
+			return encoded, len(encoded)
+		}).([]byte)
+		if shared != nil {
+			return shared, c.memory.Take(ctx, int64(len(shared)))
+		}
+	}
+	if list := render.List(reply, health); list != nil {
+		return render.JSON(memory.With(ctx, &c.memory), list)
+	}
+	return nil, nil
+}
