@@ -22,12 +22,19 @@ func TestForwardedListsEqualLeaders(t *testing.T) {
 			c.must(t, c.server, "POST /v1/query", fmt.Sprintf(`{"Name":"q%d-%d","Token":%q,"Service":{"Service":"web"}}`, i, round, c.pick("", matrixManager)))
 			c.manage(t, c.server, "PUT /v1/session/create", fmt.Sprintf(`{"Node":%q,"NodeChecks":[]}`, c.pick("n1", "n2"))) // the node may not exist
 		}
+		for _, entry := range []string{
+			`"service-defaults","Name":%q,"Meta":{}`, `"service-intentions","Name":%q,"Sources":[{"Name":"a","Action":"allow"}]`,
+			`"proxy-defaults","Name":"global","Config":{"a":[1,2.5,null,{"b":%q}]}`,
+		} {
+			c.must(t, c.server, "PUT /v1/config", fmt.Sprintf(`{"Kind":`+entry+`}`, c.pick("web", "db")))
+		}
 		c.must(t, c.server, "PUT /v1/acl/role", fmt.Sprintf(`{"Name":"r%d"}`, round))
 		for _, path := range []string{
 			"catalog/nodes?", "catalog/services?", "catalog/service/web?", "catalog/connect/db?", "health/state/any?", "health/state/critical?",
 			"health/node/n2?", "health/checks/web?", "health/service/web?near=n1&", "health/service/web?near=n1&passing&", "health/connect/db?not-critical&",
 			"kv/?recurse&", "kv/a/?recurse&", "kv/none?recurse&", "kv/?keys&", "kv/a/?keys&separator=/&", "kv/none?keys&", "session/list?", "session/node/n2?",
 			"query?", "coordinate/nodes?", "coordinate/nodes?segment=x&", "acl/tokens?", "acl/policies?", "acl/roles?", "acl/binding-rules?",
+			"config/service-defaults?", "config/proxy-defaults?", "config/service-intentions?",
 		} {
 			for _, token := range []string{matrixManager, some.secret, "anonymous"} {
 				c.compareLists("GET /v1/"+path+c.pick("", "", "pretty", "consistent", "index=1&wait=1ms"), token)

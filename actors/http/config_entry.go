@@ -30,10 +30,7 @@ var (
 
 	configList = query[wire.ConfigEntryQuery, wire.IndexedConfigEntries]{
 		plainErrors: true, noConsistencyHeader: true, read: endpoint.ConfigEntryList, args: configEntryArgs,
-		show: func(_ *request, reply *wire.IndexedConfigEntries) (*answer, error) {
-			return jsonAnswer(configentry.RenderAll(reply.Entries)), nil
-		},
-	}.handle
+	}.list()
 
 	configApply = command[wire.ConfigEntryRequest, bool]{
 		write: endpoint.ConfigEntryApply,

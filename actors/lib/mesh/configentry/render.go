@@ -23,13 +23,14 @@ func RenderAll(entries []wire.ConfigEntry) []json.Marshaler {
 	return all
 }
 
-type rendered struct{ entry wire.ConfigEntry }
+// rendered exports its field, so that the memory for a response is estimated from the entry.
+type rendered struct{ Entry wire.ConfigEntry }
 
 // MarshalJSON implements json.Marshaler.
 func (r rendered) MarshalJSON() ([]byte, error) {
-	plain, kind := wire.PlainEntry(r.entry), byName[r.entry.GetKind()]
+	plain, kind := wire.PlainEntry(r.Entry), byName[r.Entry.GetKind()]
 	if _, opaque := plain.(*wire.OpaqueConfigEntry); opaque || kind == nil {
-		return json.Marshal(r.entry)
+		return json.Marshal(r.Entry)
 	}
 	text, err := json.Marshal(wire.EntryContent(plain))
 	if err != nil {
@@ -41,7 +42,7 @@ func (r rendered) MarshalJSON() ([]byte, error) {
 		return nil, err
 	}
 	text = append(text[:len(text)-1], `,"Hash":`...)
-	return wire.AddNewerFields(append(strconv.AppendUint(text, hash.Sum64(), 10), '}'), r.entry)
+	return wire.AddNewerFields(append(strconv.AppendUint(text, hash.Sum64(), 10), '}'), r.Entry)
 }
 
 // orZero returns the pointer, or one to a zero value for nil.

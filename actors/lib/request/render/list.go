@@ -7,6 +7,7 @@ package render
 import (
 	"slices"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -36,6 +37,8 @@ func List(reply wire.Reply, health wire.HealthFilterType) any {
 		return nonEmpty(r.Sessions)
 	case *wire.IndexedPreparedQueries:
 		return nonEmpty(r.Queries)
+	case *wire.IndexedConfigEntries:
+		return nonEmpty(configentry.RenderAll(r.Entries))
 	case *wire.ACLTokenListResponse:
 		return nonEmpty(r.Tokens)
 	case *wire.ACLPolicyListResponse:
