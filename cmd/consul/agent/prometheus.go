@@ -5,8 +5,10 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-metrics"
@@ -36,18 +38,20 @@ func newPrometheus(cfg func() metrics.Config, retention time.Duration) (metrics.
 // completed adds what the declarations say: the meanings of metrics as their help texts, and counters and summaries of
 // what has not happened yet, with 0. An alert about their growth would miss the first event otherwise.
 func completed(from prometheus.Gatherer, current func() metrics.Config) prometheus.Gatherer {
+	var latest atomic.Pointer[declaredMetrics]
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		cfg := current() // a reload can change the filter
-		families := map[string]*dto.MetricFamily{}
-		maps.Copy(families, computedMetrics(cfg))
-		reported, err := from.Gather()
-		for _, family := range reported {
-			families[family.GetName()] = family
+		cfg, declared := current(), latest.Load()
+		if declared == nil || !reflect.DeepEqual(declared.cfg, cfg) { // a reload can change the filter
+			declared = newDeclaredMetrics(cfg)
+			latest.Store(declared)
 		}
-		for _, d := range metric.All() {
-			if family := families[prometheusName(cfg.ServiceName, d.Name)]; family != nil {
-				family.Help = &d.Meaning
+		families := maps.Clone(declared.zeros)
+		reported, err := from.Gather()
+		for _, family := range slices.Concat(slices.Collect(maps.Values(familiesOf(cfg, metric.ServiceInstances.Collect))), reported) {
+			if help := declared.help[family.GetName()]; help != nil {
+				family.Help = help
 			}
+			families[family.GetName()] = family
 		}
 		all := slices.Collect(maps.Values(families))
 		slices.SortFunc(all, func(a, b *dto.MetricFamily) int { return cmp.Compare(a.GetName(), b.GetName()) })
@@ -59,15 +63,38 @@ func prometheusName(parts ...string) string {
 	return metric.Declaration{Name: strings.Join(parts, ".")}.Prometheus()
 }
 
-// computedMetrics returns all counters and summaries with the value 0, and the gauges that are computed for each scrape, by name.
-func computedMetrics(cfg metrics.Config) map[string]*dto.MetricFamily {
+// declaredMetrics is what the declarations add to each scrape under one configuration. It is immutable.
+type declaredMetrics struct {
+	cfg   metrics.Config
+	help  map[string]*string
+	zeros map[string]*dto.MetricFamily
+}
+
+func newDeclaredMetrics(cfg metrics.Config) *declaredMetrics {
+	declared := &declaredMetrics{cfg: cfg, help: map[string]*string{}, zeros: familiesOf(cfg, reportZeros)}
+	for _, d := range metric.All() {
+		declared.help[prometheusName(cfg.ServiceName, d.Name)] = &d.Meaning
+	}
+	for name, family := range declared.zeros {
+		family.Help = declared.help[name]
+	}
+	return declared
+}
+
+// familiesOf returns the metrics that a function reports, by name.
+func familiesOf(cfg metrics.Config, report func(*metrics.Metrics)) map[string]*dto.MetricFamily {
 	sink := &familySink{families: map[string]*dto.MetricFamily{}}
 	cfg.EnableRuntimeMetrics = false
 	cfg.EnableHostname = false            // the gauges describe the datacenter, so their names must not change with the leader
 	named, err := metrics.New(&cfg, sink) // it adds the prefix, and drops what the configuration excludes
-	if err != nil {
-		return nil
+	if err == nil {
+		report(named)
 	}
+	return sink.families
+}
+
+// reportZeros reports all counters and summaries with the value 0.
+func reportZeros(named *metrics.Metrics) {
 	for _, d := range metric.All() {
 		var labels []metrics.Label
 		if slices.Equal(d.Labels, []string{"network"}) { // every agent is in the LAN pool
@@ -81,8 +108,6 @@ func computedMetrics(cfg metrics.Config) map[string]*dto.MetricFamily {
 			named.AddSampleWithLabels(name, 0, labels)
 		}
 	}
-	metric.ServiceInstances.Collect(named)
-	return sink.families
 }
 
 // familySink makes a metric of each name that it gets.

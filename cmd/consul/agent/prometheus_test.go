@@ -38,4 +38,11 @@ func TestPrometheus(t *testing.T) {
 	if strings.Contains(text, "my_consul_serf") {
 		t.Error("the answer has metrics that the configuration excludes")
 	}
+
+	cfg.BlockedPrefixes = []string{"my-consul.raft"} // as in a reload
+	answer = httptest.NewRecorder()
+	handler.ServeHTTP(answer, httptest.NewRequest("GET", "/", nil))
+	if text := answer.Body.String(); !strings.Contains(text, "my_consul_serf") || strings.Contains(text, "my_consul_raft") {
+		t.Error("the response does not follow the new filter")
+	}
 }
