@@ -1,6 +1,7 @@
 package local
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -141,11 +142,12 @@ func (p *persister) readFiles() (problems []error, err error) {
 // save saves all records or, if it returns an error, none.
 func (p *persister) save(records []record) error {
 	if p.dir != "" {
-		if err := p.writeFiles(records); err != nil {
+		onDisk := p.withFiles(records)
+		if err := p.writeFiles(onDisk); err != nil {
 			p.dropOutdatedResults(records)
 			return err
 		}
-		p.updateCopies(records)
+		p.updateCopies(onDisk)
 		p.recordLosses(records)
 	}
 	for _, r := range records {
@@ -159,6 +161,17 @@ func (p *persister) save(records []record) error {
 		}
 	}
 	return nil
+}
+
+// withFiles omits the records from configuration files that replace another such record, because neither has a file.
+func (p *persister) withFiles(records []record) (all []record) {
+	listed := map[recordKey]bool{}
+	for _, r := range records {
+		if !r.fromConfig || !p.records[r.recordKey].fromConfig || listed[r.recordKey] {
+			all, listed[r.recordKey] = append(all, r), true
+		}
+	}
+	return all
 }
 
 // dropOutdatedResults deletes the saved results whose new status could not be saved, which also works on a full disk. A restart would
@@ -178,7 +191,7 @@ func (p *persister) writeFiles(records []record) error {
 	var staged []tempFile
 	defer func() {
 		for _, f := range staged {
-			os.Remove(f.tmp) // fails if the file was renamed
+			os.Remove(f.tmp)
 		}
 	}()
 	folders := map[string]bool{}
@@ -187,7 +200,7 @@ func (p *persister) writeFiles(records []record) error {
 		if r.kind != kindResult {
 			folders[filepath.Dir(path)] = true
 		}
-		if r.deleted() || r.fromConfig {
+		if r.deleted() || r.fromConfig || p.renewResult(path, r) {
 			continue
 		}
 		tmp, err := writeTempFile(path, r)
@@ -196,8 +209,8 @@ func (p *persister) writeFiles(records []record) error {
 		}
 		staged = append(staged, tempFile{tmp, path})
 	}
-	for _, f := range staged {
-		if err := platform.Rename(f.tmp, f.path); err != nil {
+	for ; len(staged) > 0; staged = staged[1:] {
+		if err := platform.Rename(staged[0].tmp, staged[0].path); err != nil {
 			return fmt.Errorf("cannot persist a registration: %w", err)
 		}
 	}
@@ -219,6 +232,30 @@ func (p *persister) writeFiles(records []record) error {
 		}
 	}
 	return nil
+}
+
+// sectorSize is the size up to which result files are padded with spaces. A disk writes one sector completely or not at all.
+const sectorSize = 512
+
+// renewResult overwrites a result file in place if its status and size stay the same, and reports whether it did. Replacing a file
+// costs more than all the rest of a TTL update.
+func (p *persister) renewResult(path string, r record) bool {
+	if old := p.records[r.recordKey].result; old == nil || r.result == nil || old.status != r.result.status {
+		return false
+	}
+	text, err := encode(r)
+	if err != nil || len(text) != sectorSize {
+		return false
+	}
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return false
+	}
+	written := 0
+	if info, err := f.Stat(); err == nil && info.Size() == sectorSize {
+		written, _ = f.Write(text) // after an error, the caller replaces the file
+	}
+	return f.Close() == nil && written == sectorSize
 }
 
 // A tempFile is a complete file that still has to be renamed.
@@ -256,7 +293,8 @@ func encode(r record) ([]byte, error) {
 	case r.result != nil:
 		// Rounded up, so that the result does not expire too early in Consul.
 		seconds := r.result.expires.Add(time.Second - 1).Unix()
-		return json.Marshal(resultFile{r.id, r.result.status, r.result.output, seconds, r.result.expires.Round(0), r.result.heartbeats, r.result.serviceID})
+		text, err := json.Marshal(resultFile{r.id, r.result.status, r.result.output, seconds, r.result.expires.Round(0), r.result.heartbeats, r.result.serviceID})
+		return append(text, bytes.Repeat([]byte(" "), max(0, sectorSize-len(text)))...), err
 	case r.claims != nil:
 		return json.Marshal(r.claims)
 	case r.update != nil:

@@ -59,9 +59,13 @@ func (p *persister) refreshCopies(records []record) {
 	if p.dir == "" {
 		return
 	}
-	p.updateCopies(records)
+	stored := slices.DeleteFunc(slices.Clone(records), func(r record) bool { return r.fromConfig })
+	if len(stored) < len(records) {
+		_ = durable.MkdirAll(filepath.Join(p.dir, copiesDir), 0o700) // for HasRun
+	}
+	p.updateCopies(stored)
 	used := map[string]bool{}
-	for _, r := range records {
+	for _, r := range stored {
 		used[p.copyPath(r.kind, p.path(r.recordKey))] = true
 	}
 	entries, _ := os.ReadDir(filepath.Join(p.dir, copiesDir))
