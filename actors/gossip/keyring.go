@@ -201,7 +201,7 @@ func (c Config) explainJoinError(err error, keyed bool) error {
 			advice += ", without the file " + c.file("keyring") + ", which takes precedence"
 		}
 		return &keyMismatch{err, advice}
-	case otherProtocol.MatchString(err.Error()):
+	case otherProtocol().MatchString(err.Error()):
 		return explainWrongPort(err)
 	case mixed && c.Credentials != nil:
 		return &keyMismatch{err, "gossip is not encrypted there: start that agent with a join token from `consul join-token create`"}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"regexp"
 	"slices"
 	"time"
 
@@ -13,12 +12,13 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
 	"github.com/actor-consul/consul/actors/lib/util/durable"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // Every agent advertises its cluster's ID, and a pool rejects the members of other clusters. A server has the ID from Raft. A client
 // agent takes it from the first pool that it meets, stores it, and changes it only in moveTo.
 
-var clusterPattern = regexp.MustCompile(`^[[:alnum:]]{1,12}$`)
+var clusterPattern = lazyregexp.New(`^[[:alnum:]]{1,12}$`)
 
 // clusterFiles names the file for a client agent's ID, by whether the agent has met a server of that cluster.
 var clusterFiles = map[bool]string{true: "cluster", false: "cluster-unconfirmed"}
@@ -29,7 +29,7 @@ func (c Config) withStoredCluster(tags map[string]string) map[string]string {
 		return tags
 	}
 	for _, confirmed := range []bool{false, true} {
-		if id, _ := os.ReadFile(c.file(clusterFiles[confirmed])); clusterPattern.Match(id) {
+		if id, _ := os.ReadFile(c.file(clusterFiles[confirmed])); clusterPattern().Match(id) {
 			tags, _ = changeTags(tags, clusterTags(string(id), confirmed))
 		}
 	}
@@ -77,7 +77,7 @@ func (a *gossipActor) moveTo(cluster string) {
 }
 
 func (a *gossipActor) setCluster(id string, confirmed bool) {
-	if !clusterPattern.MatchString(id) {
+	if !clusterPattern().MatchString(id) {
 		return
 	}
 	a.setTags(clusterTags(id, confirmed))

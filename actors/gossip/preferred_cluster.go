@@ -69,7 +69,7 @@ func (b *bridge) findCluster(lib *library, j *joinAttempt) (first string, listed
 		if pool.index < len(j.addrs) {
 			listed = append(listed, pool.servers...)
 		}
-		if id := largestCluster(pool.servers); clusterPattern.MatchString(id) && pool.index < earliest && lib.sharesDatacenter(pool.servers) {
+		if id := largestCluster(pool.servers); clusterPattern().MatchString(id) && pool.index < earliest && lib.sharesDatacenter(pool.servers) {
 			earliest, other = pool.index, id
 		}
 	}

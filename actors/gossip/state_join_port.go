@@ -2,12 +2,13 @@ package gossip
 
 import (
 	"fmt"
-	"regexp"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // otherProtocol matches the error of a join that reached another protocol, or that went to the default port of one. With encryption,
 // only the port distinguishes this from a pool without a key.
-var otherProtocol = regexp.MustCompile(`invalid msgType|join \S+:(8300|8400|850[0-3]|8600): `)
+var otherProtocol = lazyregexp.New(`invalid msgType|join \S+:(8300|8400|850[0-3]|8600): `)
 
 // explainWrongPort adds advice to a join error that matches otherProtocol.
 func explainWrongPort(err error) error {

@@ -6,12 +6,12 @@ import (
 	"encoding/binary"
 	"maps"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -53,11 +53,11 @@ func rejectionIn(line string) (r rejection, ok bool) {
 }
 
 // claimantPattern matches the end of a conflict that joinRules.check has described.
-var claimantPattern = regexp.MustCompile(` and claimed by agent .*, (\S+)\)$`)
+var claimantPattern = lazyregexp.New(` and claimed by agent .*, (\S+)\)$`)
 
 // claimantIn returns the address of the agent that has lost a conflict, if any. The sender may only have relayed its claim.
 func claimantIn(reason string) netip.Addr {
-	match := claimantPattern.FindStringSubmatch(reason)
+	match := claimantPattern().FindStringSubmatch(reason)
 	if match == nil {
 		return netip.Addr{}
 	}

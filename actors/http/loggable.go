@@ -2,11 +2,11 @@ package http
 
 import (
 	"net/url"
-	"regexp"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/http/ui"
 	"github.com/actor-consul/consul/messages/credentialrpc"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // hidden stands for a secret in the log.
@@ -14,13 +14,13 @@ const hidden = "<hidden>"
 
 // tokenInPath is a path that ends in the accessor of a token, or has the secret there by mistake. Old versions of
 // Consul had it there on purpose.
-var tokenInPath = regexp.MustCompile(`/acl/+(token|info|destroy|clone)/+[^/]+`)
+var tokenInPath = lazyregexp.New(`/acl/+(token|info|destroy|clone)/+[^/]+`)
 
 // loggable returns the URL without secrets, for log lines.
 func (r *request) loggable() string {
 	path := r.URL.Path
 	if strings.Contains(path, "/acl/") {
-		path = tokenInPath.ReplaceAllStringFunc(path, func(found string) string {
+		path = tokenInPath().ReplaceAllStringFunc(path, func(found string) string {
 			if strings.HasSuffix(found, "/self") {
 				return found
 			}

@@ -5,22 +5,23 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // Origin lists the names of the cluster that saved an archive, the longest-lived first: its datacenter and cluster ID, as in
 // "dc1-3f9a61c07be2", and then its servers' node IDs. An archive from Consul has only the node IDs. Each name is safe in a file name.
 type Origin []string
 
-var originName = regexp.MustCompile(`^[0-9A-Za-z_-]{1,128}$`)
+var originName = lazyregexp.New(`^[0-9A-Za-z_-]{1,128}$`)
 
 // clusterPrefix precedes the cluster's name in the gzip comment, which Consul ignores.
 const clusterPrefix = "cluster="
 
 func clusterComment(cluster string) string {
-	if !originName.MatchString(cluster) {
+	if !originName().MatchString(cluster) {
 		return ""
 	}
 	return clusterPrefix + cluster
@@ -55,7 +56,7 @@ func ReadOrigin(r io.Reader) (Origin, error) {
 	for _, s := range slices.Backward(meta.Configuration.Servers) { // the server that was added last is usually replaced last
 		origin = append(origin, string(s.ID))
 	}
-	origin = slices.DeleteFunc(origin, func(name string) bool { return !originName.MatchString(name) })
+	origin = slices.DeleteFunc(origin, func(name string) bool { return !originName().MatchString(name) })
 	if len(origin) == 0 {
 		return nil, fmt.Errorf("%w: %s has no server ID", ErrInvalid, MetaFile)
 	}

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // ServicePort is one of a service's named ports.
@@ -81,10 +82,10 @@ func (ports ServicePorts) Validate() error {
 	return nil
 }
 
-var meshPortName = regexp.MustCompile(`^[A-Za-z0-9_.-]{1,63}$`)
+var meshPortName = lazyregexp.New(`^[A-Za-z0-9_.-]{1,63}$`)
 
 // ValidMeshPortName reports whether a proxy can request a port with this name during the TLS handshake.
-func ValidMeshPortName(name string) bool { return meshPortName.MatchString(name) }
+func ValidMeshPortName(name string) bool { return meshPortName().MatchString(name) }
 
 // namedPortErrors checks a sidecar's LocalServicePorts and its upstreams' DestinationPort.
 func namedPortErrors(p *ConnectProxyConfig) (errs []error) {

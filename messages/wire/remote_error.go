@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // A RemoteError is the error that another agent has responded with. Consul's protocols send only its text, and this file is the only
@@ -18,7 +20,7 @@ type RemoteError string
 func (e RemoteError) Error() string { return string(e) }
 
 // wrapper matches a prefix that Consul's servers or ours put before a known error. Text that a client has chosen never follows one.
-var wrapper = regexp.MustCompile(`^(rpc error making call|(raft )?apply failed|Failed to apply [a-z -]+ request|failed inserting service` +
+var wrapper = lazyregexp.New(`^(rpc error making call|(raft )?apply failed|Failed to apply [a-z -]+ request|failed inserting service` +
 	`|Failed to sign CSR|write the CA state|failed to write peering|too many recent OIDC logins` +
 	`|(auth method|Failed to generate an ACL token for node) "[\w.-]*"` +
 	`|take a snapshot|this server has no state yet|leadership was lost before the snapshot was received[^:]*` +
@@ -32,7 +34,7 @@ func (e RemoteError) Is(target error) bool {
 		return false
 	}
 	for text := string(e); !known.begins(text); {
-		prefix := wrapper.FindString(text)
+		prefix := wrapper().FindString(text)
 		if prefix == "" {
 			return false
 		}
@@ -50,7 +52,7 @@ func Matches(err, target error) bool {
 // knownError is a sentinel error that other agents recognize by its text.
 type knownError struct {
 	text    string
-	pattern *regexp.Regexp // nil: the error begins with text
+	pattern func() *regexp.Regexp // nil: the error begins with text
 }
 
 // NewError returns a sentinel error that errors.Is also finds in a RemoteError. An error that wraps it must begin with its text, or
@@ -59,19 +61,19 @@ func NewError(text string) error { return &knownError{text: text} }
 
 // NewErrorAfter is NewError for a text that follows the regular expression before. That expression sees each quoted part as "".
 func NewErrorAfter(before, text string) error {
-	return &knownError{text, regexp.MustCompile(`^(?:` + before + `)` + regexp.QuoteMeta(text))}
+	return &knownError{text, lazyregexp.New(`^(?:` + before + `)` + regexp.QuoteMeta(text))}
 }
 
 // Error implements error.
 func (k *knownError) Error() string { return k.text }
 
-var quotedPart = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+var quotedPart = lazyregexp.New(`"(?:[^"\\]|\\.)*"`)
 
 func (k *knownError) begins(text string) bool {
 	if k.pattern == nil {
 		return strings.HasPrefix(text, k.text)
 	}
-	return strings.Contains(text, k.text) && k.pattern.MatchString(quotedPart.ReplaceAllLiteralString(text, `""`))
+	return strings.Contains(text, k.text) && k.pattern().MatchString(quotedPart().ReplaceAllLiteralString(text, `""`))
 }
 
 // TextFrom returns err's text without the prefixes that precede the first of the targets that it matches, or "" if it matches none.

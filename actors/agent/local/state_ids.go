@@ -10,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -19,8 +20,8 @@ import (
 
 // The generated IDs, in folded form. The first group is the instance's ID; see package definition.
 var (
-	generatedCheckID   = regexp.MustCompile(`(?s)^service:(.+?)(-sidecar-proxy)?(:[1-9]\d{0,2})?$`)
-	generatedSidecarID = regexp.MustCompile(`(?s)^(.+)-sidecar-proxy$`)
+	generatedCheckID   = lazyregexp.New(`(?s)^service:(.+?)(-sidecar-proxy)?(:[1-9]\d{0,2})?$`)
+	generatedSidecarID = lazyregexp.New(`(?s)^(.+)-sidecar-proxy$`)
 )
 
 // authorizeID returns an error if a record takes an ID that is generated for a service that the client may not write. An ID that is
@@ -29,7 +30,7 @@ func (s *state) authorizeID(client messages.LocalAuthorizer, r record) error {
 	var owner string
 	switch {
 	case r.service != nil && s.services[r.id] == nil:
-		owner = s.serviceNameOf(instanceIn(generatedSidecarID, r.id))
+		owner = s.serviceNameOf(instanceIn(generatedSidecarID(), r.id))
 	case r.check != nil && r.check.ServiceID != "" && s.checks[r.id] == nil:
 		owner = s.checkIDOwner(r.check)
 	}
@@ -44,7 +45,7 @@ func (s *state) authorizeID(client messages.LocalAuthorizer, r record) error {
 
 // checkIDOwner returns the name of the service that a check's ID is reserved for, or "".
 func (s *state) checkIDOwner(c *wire.HealthCheck) string {
-	name := s.serviceNameOf(instanceIn(generatedCheckID, c.CheckID))
+	name := s.serviceNameOf(instanceIn(generatedCheckID(), c.CheckID))
 	if isGeneratedFor(c.CheckID, c.ServiceID) || mayReclaim(name, c) {
 		return ""
 	}

@@ -1,7 +1,6 @@
 package promtraffic
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/mesh/discoverychain"
 	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -45,16 +45,16 @@ func newDirectory(req Request, resolvers []wire.ConfigEntry, coverage []telemetr
 
 var (
 	// memberName matches a member of an aggregate cluster. The groups are its position and the aggregate's name.
-	memberName = regexp.MustCompile(`^failover-target~(\d+)~(.+)`)
+	memberName = lazyregexp.New(`^failover-target~(\d+)~(.+)`)
 	// targetName matches [HASH~][SUBSET.]SERVICE.NAMESPACE.LOCATION.ROUTING.TRUSTDOMAIN, where the location is a datacenter or a peer.
-	targetName = regexp.MustCompile(`^(?:.*~)?(.+?)(?:\.default){1,2}\.([^.]+)\.(internal|external)\.[^.]+$`)
+	targetName = lazyregexp.New(`^(?:.*~)?(.+?)(?:\.default){1,2}\.([^.]+)\.(internal|external)\.[^.]+$`)
 	// destinationName matches one address of a destination behind a terminating gateway.
-	destinationName = regexp.MustCompile(`^destination\.[^.]+\.(.+)`)
+	destinationName = lazyregexp.New(`^destination\.[^.]+\.(.+)`)
 )
 
 // aggregateOf returns the aggregate cluster that a cluster belongs to, and its position there. Other clusters are their own primary.
 func aggregateOf(target string) (aggregate string, position int) {
-	if found := memberName.FindStringSubmatch(target); found != nil {
+	if found := memberName().FindStringSubmatch(target); found != nil {
 		position, _ = strconv.Atoi(found[1]) // an overflow gives a position that does not exist
 		return found[2], position
 	}
@@ -70,7 +70,7 @@ func (d *directory) service(name, datacenter, peer string) telemetry.Service {
 
 // primaryOf returns the callee that a cluster is named after.
 func (d *directory) primaryOf(l labels) callee {
-	found := targetName.FindStringSubmatch(l.Target)
+	found := targetName().FindStringSubmatch(l.Target)
 	switch {
 	case found == nil:
 		return callee{d.service(l.Callee, l.Datacenter, l.Peer), l.Subset}
@@ -78,7 +78,7 @@ func (d *directory) primaryOf(l labels) callee {
 		return callee{Service: d.service(found[1], "", found[2])}
 	}
 	whole := d.service(found[1], found[2], "")
-	if to := destinationName.FindStringSubmatch(whole.Name); to != nil && !d.proxied[identity.Fold(whole.Name)] {
+	if to := destinationName().FindStringSubmatch(whole.Name); to != nil && !d.proxied[identity.Fold(whole.Name)] {
 		return callee{Service: d.service(to[1], found[2], "")}
 	}
 	subset, name, dotted := strings.Cut(whole.Name, ".")

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"regexp"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -53,7 +53,7 @@ func (r *pageRequest) bindingRules(method string) (all []bindingRule, err error)
 
 var (
 	// loginVariable matches a part of a bind name that a login fills in.
-	loginVariable = regexp.MustCompile(`\$\{.*?}`)
+	loginVariable = lazyregexp.New(`\$\{.*?}`)
 	// errNoLogins is the API's error in a datacenter that cannot have binding rules.
 	errNoLogins = wire.NewError("Token replication is required")
 )
@@ -71,7 +71,7 @@ func (r *pageRequest) rename(bind string, name *string, edits url.Values) error 
 	}
 	var affected []string
 	for _, rule := range rules {
-		pattern := loginVariable.ReplaceAllString(strings.ToLower(rule.BindName), "*")
+		pattern := loginVariable().ReplaceAllString(strings.ToLower(rule.BindName), "*")
 		if matches, _ := path.Match(pattern, strings.ToLower(old)); matches && rule.BindType == bind { // an invalid name binds nothing
 			affected = append(affected, "auth method "+rule.AuthMethod+": "+bind+" "+rule.BindName)
 		}

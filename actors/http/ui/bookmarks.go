@@ -4,33 +4,35 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // bookmarks redirects Consul UI URLs that have no page here to the equivalent page, because wikis, alerts and other tools link to them.
 // Both paths are relative to Config.Path. The first match wins.
 var bookmarks = []struct {
-	from *regexp.Regexp
+	from func() *regexp.Regexp
 	to   string
 }{
-	{regexp.MustCompile(`^(?:_default/~default|_default|~default)/(.*)`), "$1"}, // the only partition and namespace
-	{regexp.MustCompile(`^:([^/]+)/([^/]+)/.*`), "$2/peers/$1"},                 // a service or a node of a peer
-	{regexp.MustCompile(`^(.*[^/])/$`), "$1"},
-	{regexp.MustCompile(`^([^/]+)/(?:overview|namespaces|partitions)(?:/.*)?$`), "$1/overview"},
-	{regexp.MustCompile(`^([^/]+/services/[^/]+)/[^/]+$`), "$1/instances"},
-	{regexp.MustCompile(`^([^/]+/services/[^/]+)/instances/[^/]+$`), "$1/instances"},
-	{regexp.MustCompile(`^([^/]+/services/[^/]+)/([^/]+/[^/]+)$`), "$1/instances/$2"}, // an instance, before Consul 1.8
-	{regexp.MustCompile(`^([^/]+/acls/auth-methods/[^/]+)/(?:auth-method|binding-rules|nspace-rules)$`), "$1"},
-	{regexp.MustCompile(`^([^/]+/acls)$`), "$1/tokens"},
+	{lazyregexp.New(`^(?:_default/~default|_default|~default)/(.*)`), "$1"}, // the only partition and namespace
+	{lazyregexp.New(`^:([^/]+)/([^/]+)/.*`), "$2/peers/$1"},                 // a service or a node of a peer
+	{lazyregexp.New(`^(.*[^/])/$`), "$1"},
+	{lazyregexp.New(`^([^/]+)/(?:overview|namespaces|partitions)(?:/.*)?$`), "$1/overview"},
+	{lazyregexp.New(`^([^/]+/services/[^/]+)/[^/]+$`), "$1/instances"},
+	{lazyregexp.New(`^([^/]+/services/[^/]+)/instances/[^/]+$`), "$1/instances"},
+	{lazyregexp.New(`^([^/]+/services/[^/]+)/([^/]+/[^/]+)$`), "$1/instances/$2"}, // an instance, before Consul 1.8
+	{lazyregexp.New(`^([^/]+/acls/auth-methods/[^/]+)/(?:auth-method|binding-rules|nspace-rules)$`), "$1"},
+	{lazyregexp.New(`^([^/]+/acls)$`), "$1/tokens"},
 }
 
 // noPage handles a URL that matches no page.
 func noPage(r *pageRequest) (any, error) {
 	path := strings.TrimPrefix(r.http.URL.EscapedPath(), r.ui.cfg.Path)
 	for _, b := range bookmarks {
-		if !b.from.MatchString(path) {
+		if !b.from().MatchString(path) {
 			continue
 		}
-		to := r.ui.cfg.Path + b.from.ReplaceAllString(path, b.to)
+		to := r.ui.cfg.Path + b.from().ReplaceAllString(path, b.to)
 		if query := r.http.URL.RawQuery; query != "" {
 			to += "?" + query
 		}

@@ -3,12 +3,13 @@ package ui
 import (
 	"cmp"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // canaryChoice holds the values with which the canary form opens. Empty ones are not chosen yet.
@@ -66,11 +67,11 @@ func (c *canaryChoice) complete(options []formOption, pool *subsetPool, by strin
 	c.stable, c.weight = cmp.Or(c.stable, allOthers), cmp.Or(c.weight, "10")
 }
 
-var versionChoice = regexp.MustCompile(`^=v?(\d+(?:\.\d+)*)(?:$|[-+])`)
+var versionChoice = lazyregexp.New(`^=v?(\d+(?:\.\d+)*)(?:$|[-+])`)
 
 // versionNumbers returns the numbers in a choice such as "=v1.10", or nil if it is not a version.
 func versionNumbers(choice string) (numbers []int) {
-	if m := versionChoice.FindStringSubmatch(choice); m != nil {
+	if m := versionChoice().FindStringSubmatch(choice); m != nil {
 		for part := range strings.SplitSeq(m[1], ".") {
 			n, _ := strconv.Atoi(part) // a number that is too large becomes the largest int
 			numbers = append(numbers, n)

@@ -9,7 +9,6 @@ import (
 	"math"
 	"net/http"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/go-bexpr/grammar"
 
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -185,7 +185,7 @@ func (r *pageRequest) chooseSubsets(plan *canaryPlan, service string) error {
 }
 
 // filterKey matches the metadata keys that a filter can name after a dot.
-var filterKey = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9_]*$`)
+var filterKey = lazyregexp.New(`^[a-zA-Z][a-zA-Z0-9_]*$`)
 
 // subsetFilter returns the filter for the instances that have, or lack, a tag or metadata value.
 func subsetFilter(by, value string, has bool) string {
@@ -196,7 +196,7 @@ func subsetFilter(by, value string, has bool) string {
 	switch key, isMeta := strings.CutPrefix(by, byMeta); {
 	case !isMeta:
 		return filterString(value) + in + "Service.Tags"
-	case filterKey.MatchString(key):
+	case filterKey().MatchString(key):
 		return "Service.Meta." + key + equals + filterString(value)
 	default:
 		return "Service.Meta[" + filterString(key) + "]" + equals + filterString(value)
@@ -222,12 +222,12 @@ func sameFilter(a, b string) bool {
 	return err == nil && other == nil && reflect.DeepEqual(first, second)
 }
 
-var notInSubsetName = regexp.MustCompile(`[^a-z0-9]+`)
+var notInSubsetName = lazyregexp.New(`[^a-z0-9]+`)
 
 // subsetName derives a subset's name, which must be a DNS label, from a tag or metadata value.
 func subsetName(value, otherwise string) string {
 	const longest = 50 // leaves room for a prefix and a number
-	name := notInSubsetName.ReplaceAllString(strings.ToLower(value), "-")
+	name := notInSubsetName().ReplaceAllString(strings.ToLower(value), "-")
 	name = cmp.Or(strings.Trim(name[:min(len(name), longest)], "-"), otherwise)
 	if name[0] <= '9' {
 		return "v" + name

@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"regexp"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // configEntryView is a config entry, or the form for one.
@@ -168,17 +168,17 @@ func (r *pageRequest) changedEntry(kind, name string) error {
 
 // invalidKey finds the name of a field in an error about it: invalid config key "Sources[0].Acton", or
 // unknown field "Acton".
-var invalidKey = regexp.MustCompile(`(?:invalid config key|unknown field) "(?:[^"]*\.)?([^".]+)"`)
+var invalidKey = lazyregexp.New(`(?:invalid config key|unknown field) "(?:[^"]*\.)?([^".]+)"`)
 
 // invalidValue finds the name of a field in the decoder's error about its value, which names Go's types.
-var invalidValue = regexp.MustCompile(`(?s)^Request decoding failed: [^'"]*error[^'"]*'([^']+)'`)
+var invalidValue = lazyregexp.New(`(?s)^Request decoding failed: [^'"]*error[^'"]*'([^']+)'`)
 
 // showKey adds the line of a wrong field to an error of the API, if only one line has it. It also rewords the error about a wrong value.
 func (p *Problem) showKey(text string) *Problem {
-	if m := invalidValue.FindStringSubmatch(p.Text); m != nil {
+	if m := invalidValue().FindStringSubmatch(p.Text); m != nil {
 		p.Text, p.Remedy = "The value of "+m[1]+" has the wrong type or format.", "Check whether it must be a number, a string, a duration such as \"5s\", a list or an object."
 	}
-	m := invalidKey.FindStringSubmatch(p.Text)
+	m := invalidKey().FindStringSubmatch(p.Text)
 	if m == nil || strings.Count(text, `"`+m[1]+`"`) != 1 {
 		return p
 	}

@@ -3,12 +3,13 @@ package ui
 import (
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
-var placeholder = regexp.MustCompile(`{{\s*(.*?)\s*}}`)
+var placeholder = lazyregexp.New(`{{\s*(.*?)\s*}}`)
 
 // Dashboards returns the links to dashboards about a service. The one that Consul knows is called service; others have
 // the name that the user has given them.
@@ -18,8 +19,8 @@ func (r *pageRequest) Dashboards(service string) (all []menuEntry) {
 		"Service.Name": service, "Datacenter": r.Datacenter(), "Service.Namespace": "default", "Service.Partition": "default",
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.ui.cfg.Dashboards)) {
-		link := placeholder.ReplaceAllStringFunc(r.ui.cfg.Dashboards[name], func(found string) string {
-			value := url.QueryEscape(values[placeholder.FindStringSubmatch(found)[1]])
+		link := placeholder().ReplaceAllStringFunc(r.ui.cfg.Dashboards[name], func(found string) string {
+			value := url.QueryEscape(values[placeholder().FindStringSubmatch(found)[1]])
 			return strings.ReplaceAll(value, "+", "%20") // right in a path, too
 		})
 		if name == "service" {

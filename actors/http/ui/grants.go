@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -129,12 +129,12 @@ func (r *pageRequest) withGrants(owner string, links *[]wire.ACLLink, write vali
 }
 
 // notInPolicyName matches the characters to replace in a generated policy name.
-var notInPolicyName = regexp.MustCompile(`[^a-z0-9_]+`)
+var notInPolicyName = lazyregexp.New(`[^a-z0-9_]+`)
 
 // freePolicyName derives an unused policy name from text.
 func freePolicyName(text string, all []*wire.ACLPolicyStub) string {
 	const longest = 60
-	like := notInPolicyName.ReplaceAllString(strings.ToLower(text), "-")
+	like := notInPolicyName().ReplaceAllString(strings.ToLower(text), "-")
 	like = cmp.Or(strings.Trim(like[:min(len(like), longest)], "-"), "policy")
 	name := like
 	for n := 2; slices.ContainsFunc(all, func(p *wire.ACLPolicyStub) bool { return strings.EqualFold(p.Name, name) }); n++ {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -198,7 +198,7 @@ func (p permissionForm) permission() (_ *api.IntentionPermission, mistake string
 }
 
 // permissionPath matches the beginning of a validation error about a permission.
-var permissionPath = regexp.MustCompile(`^Sources\[0]\.Permissions\[(\d+)]\.(?:HTTP\.)?`)
+var permissionPath = lazyregexp.New(`^Sources\[0]\.Permissions\[(\d+)]\.(?:HTTP\.)?`)
 
 // checkedPermissions returns the permissions in a submitted form. It validates them as the servers do, so that the destination's
 // protocol is not changed for an intention that they would reject.
@@ -228,7 +228,7 @@ func checkedPermissions(form url.Values, source, destination string, stored []*a
 		e.Sources[0].Name = from.Name
 	}
 	if err := configentry.CheckSources(e, false); err != nil {
-		if m := permissionPath.FindStringSubmatch(err.Error()); m != nil {
+		if m := permissionPath().FindStringSubmatch(err.Error()); m != nil {
 			i, _ := strconv.Atoi(m[1]) // an index of all
 			return nil, invalid(fmt.Sprintf("Permission %d is invalid", i+1), err.Error()[len(m[0]):])
 		}

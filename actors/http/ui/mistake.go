@@ -4,17 +4,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // place finds where a mistake is in a text that a user has typed.
-var place = regexp.MustCompile(`at line (\d+), column (\d+)`)
+var place = lazyregexp.New(`at line (\d+), column (\d+)`)
 
 // showPlace adds the line with the mistake to an error of the API that names its place in a text.
 func (p *Problem) showPlace(text string) *Problem {
-	if m := place.FindStringSubmatch(p.Text); m != nil {
+	if m := place().FindStringSubmatch(p.Text); m != nil {
 		line, _ := strconv.Atoi(m[1]) // at most too long for a line of the text
 		column, _ := strconv.Atoi(m[2])
 		p.Code = pointAt(text, line, column)

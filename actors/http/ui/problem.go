@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -49,11 +49,11 @@ func notFound(err error) bool {
 }
 
 // lacks is the end of an error about a missing right: "lacks permission 'service:read' on "web"".
-var lacks = regexp.MustCompile(`lacks permission '(\w+):(\w+)'(?: on "(.*?)")?`)
+var lacks = lazyregexp.New(`lacks permission '(\w+):(\w+)'(?: on "(.*?)")?`)
 
 // lacking returns the submatches of lacks in a denial, and nil for any other error.
 func lacking(err error) []string {
-	return lacks.FindStringSubmatch(wire.TextFrom(err, wire.ErrPermissionDenied))
+	return lacks().FindStringSubmatch(wire.TextFrom(err, wire.ErrPermissionDenied))
 }
 
 // accessOff explains that there are no tokens.

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -58,12 +58,12 @@ func (f loginFields) Variable() string {
 }
 
 // mapped finds the names of claims in a selector, and texts in quotes, which may look like such names.
-var mapped = regexp.MustCompile("\"[^\"]*\"|`[^`]*`|\\b(?:value|list)\\.[\\w/]+")
+var mapped = lazyregexp.New("\"[^\"]*\"|`[^`]*`|\\b(?:value|list)\\.[\\w/]+")
 
 // checkSelector refuses a selector with a name that no claim is mapped to. The API accepts it.
 func checkSelector(selector string, m *wire.ACLAuthMethod) error {
 	known := fieldsOf(m)
-	for _, place := range mapped.FindAllStringIndex(selector, -1) {
+	for _, place := range mapped().FindAllStringIndex(selector, -1) {
 		name := selector[place[0]:place[1]]
 		if m.Type != "jwt" && m.Type != "oidc" || strings.ContainsAny(name, "\"`") || slices.Contains(known, name) {
 			continue
@@ -78,11 +78,11 @@ func checkSelector(selector string, m *wire.ACLAuthMethod) error {
 }
 
 // selectorPlace finds where a mistake is in a selector: Selector is invalid: 1:7 (6): no match found.
-var selectorPlace = regexp.MustCompile(`Selector is invalid: (\d+):(\d+)`)
+var selectorPlace = lazyregexp.New(`Selector is invalid: (\d+):(\d+)`)
 
 // showSelector adds the line with the mistake to an error of the API about a selector.
 func (p *Problem) showSelector(text string) *Problem {
-	if m := selectorPlace.FindStringSubmatch(p.Text); m != nil {
+	if m := selectorPlace().FindStringSubmatch(p.Text); m != nil {
 		line, _ := strconv.Atoi(m[1]) // at most too long for a line of the text
 		column, _ := strconv.Atoi(m[2])
 		p.Code = pointAt(text, line, column)

@@ -2,12 +2,12 @@ package autopilot
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/rules/peerset"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // migrates reports whether servers of a new version replace the others together. The operator says so with
@@ -64,7 +64,7 @@ func (s *situation) candidatesByVersion(all []candidate) []candidate {
 }
 
 // versionPart is a number or a word in a version.
-var versionPart = regexp.MustCompile(`[0-9]+|\pL+`)
+var versionPart = lazyregexp.New(`[0-9]+|\pL+`)
 
 // compareVersions compares two versions part by part. A pre-release such as 1.10-rc1 is older than 1.10. A build such as
 // 1.10+fips is newer. An empty version is the oldest.
@@ -78,7 +78,7 @@ func compareVersions(a, b string) int {
 // partsOf returns the parts of a version without its build, and an empty part for its end.
 func partsOf(version string) []string {
 	version, _, _ = strings.Cut(version, "+")
-	return append(versionPart.FindAllString(version, -1), "")
+	return append(versionPart().FindAllString(version, -1), "")
 }
 
 // comparePart compares two parts at the same place: a word is older than the end, and the end is older than a number.

@@ -2,8 +2,9 @@ package address
 
 import (
 	"net/netip"
-	"regexp"
 	"slices"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // Local is an address of an interface that is up.
@@ -30,7 +31,7 @@ var (
 		netip.MustParsePrefix("169.254.0.0/16"), netip.MustParsePrefix("192.0.0.0/24"), netip.MustParsePrefix("192.0.2.0/24"),
 		netip.MustParsePrefix("fec0::/10"),
 	}
-	bridgeName = regexp.MustCompile(`^((docker|podman|cni-podman|cni|virbr|lxcbr|lxdbr|incusbr)\d+|docker_gwbridge|br-[0-9a-f]{12}|nomad)$`)
+	bridgeName = lazyregexp.New(`^((docker|podman|cni-podman|cni|virbr|lxcbr|lxdbr|incusbr)\d+|docker_gwbridge|br-[0-9a-f]{12}|nomad)$`)
 )
 
 func isPrivate(a netip.Addr) bool {
@@ -43,7 +44,7 @@ func IsPublic(a netip.Addr) bool { return a.IsGlobalUnicast() && !isPrivate(a) }
 func (l Local) isPublic() bool { return IsPublic(l.Addr) }
 
 // IsBridge reports whether the interface has the default name of a bridge for containers or virtual machines.
-func (l Local) IsBridge() bool { return bridgeName.MatchString(l.Interface) }
+func (l Local) IsBridge() bool { return bridgeName().MatchString(l.Interface) }
 
 // isConfined reports whether the address is reachable only from its own subnet.
 func (l Local) isConfined() bool { return l.IsBridge() || l.Addr.IsLinkLocalUnicast() }

@@ -4,16 +4,16 @@ import (
 	"maps"
 	"net"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
 	"github.com/actor-consul/consul/cmd/consul/config"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // containerBridge matches the default names of the bridges that have the same address on every machine.
-var containerBridge = regexp.MustCompile(`^((docker|podman|cni-podman|virbr)\d+|docker_gwbridge|br-[0-9a-f]{12}|nomad)$`)
+var containerBridge = lazyregexp.New(`^((docker|podman|cni-podman|virbr)\d+|docker_gwbridge|br-[0-9a-f]{12}|nomad)$`)
 
 // certificateNames returns the names and addresses at which clients reach the agent's TLS listeners.
 func certificateNames(rt *config.Runtime) enroll.Names {
@@ -52,7 +52,7 @@ func namesOn(rt *config.Runtime, hostname string, own map[string]string) enroll.
 		}
 	}
 	for _, address := range addresses {
-		if address == "::1" || net.ParseIP(address).IsLinkLocalUnicast() || containerBridge.MatchString(own[address]) {
+		if address == "::1" || net.ParseIP(address).IsLinkLocalUnicast() || containerBridge().MatchString(own[address]) {
 			names.HostLocal = append(names.HostLocal, address)
 		} else {
 			names.Detected = append(names.Detected, address)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -14,17 +13,18 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/ignored"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // missingRight matches the text of an agent about a right that the token of a request lacks.
-var missingRight = regexp.MustCompile(`lacks permission '(\w+):(\w+)'(?: on "(.*?)")?`)
+var missingRight = lazyregexp.New(`lacks permission '(\w+):(\w+)'(?: on "(.*?)")?`)
 
 // refusalAdvice returns what to do about a refused request, or "" if the error of the agent says all.
 func refusalAdvice(refused api.StatusError) string {
 	const giveToken = "Pass another token with -token, -token-file or " + api.HTTPTokenEnvName + "."
 	text := refused.Body
-	right := missingRight.FindStringSubmatch(text)
+	right := missingRight().FindStringSubmatch(text)
 	switch {
 	case strings.Contains(text, "HTTP request to an HTTPS server"):
 		return "The agent serves HTTPS on that port: start the address with https://."

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // Choice is the value of a flag that accepts a few words, in upper or lower case.
@@ -130,11 +131,11 @@ func (o onlyDefault) Set(word string) error {
 }
 
 // unparsedFlag matches the flag package's error for a malformed number or duration. The groups are a number of days, and the flag's name.
-var unparsedFlag = regexp.MustCompile(`^invalid value "(?:(\d{1,5})d|.*)" for flag -(\S+): parse error$`)
+var unparsedFlag = lazyregexp.New(`^invalid value "(?:(\d{1,5})d|.*)" for flag -(\S+): parse error$`)
 
 // explainDuration adds the expected format to the error of a duration flag. It returns other errors unchanged.
 func explainDuration(flags *flag.FlagSet, err error) error {
-	match := unparsedFlag.FindStringSubmatch(err.Error())
+	match := unparsedFlag().FindStringSubmatch(err.Error())
 	if match == nil || !isDuration(flags.Lookup(match[2])) {
 		return err
 	}

@@ -2,12 +2,12 @@ package config
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/util/nearest"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -65,14 +65,14 @@ func (t Token) mistake() string {
 	return ""
 }
 
-var anyUUID = regexp.MustCompile(`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
+var anyUUID = lazyregexp.New(`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
 
 // idMistake returns what is wrong with an ID of a token, without the ID, or "".
 func idMistake(key, id string) string {
 	switch {
 	case id == "":
 		return "a token needs a " + key + ": generate a UUID with uuidgen"
-	case !anyUUID.MatchString(id):
+	case !anyUUID().MatchString(id):
 		return key + " is not a UUID; generate one with uuidgen"
 	case strings.HasPrefix(id, acl.ReservedIDs):
 		return fmt.Sprintf("%s begins with %s, which is reserved", key, acl.ReservedIDs)

@@ -3,11 +3,11 @@ package config
 import (
 	"cmp"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/cmd/consul/address"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // AddressChoice returns the advertised address with the reason for it.
@@ -65,7 +65,7 @@ func (r *resolver) addressInputs(bind netip.Addr, locals []address.Local) addres
 }
 
 // commonInterface matches names that are more likely another machine's interface than a typo or a host name.
-var commonInterface = regexp.MustCompile(`^(eth|en[opsxX]?|em|wl(an|[opsx])|bond|br|vlan|ib|wg|u?tun|tailscale|docker)\d`)
+var commonInterface = lazyregexp.New(`^(eth|en[opsxX]?|em|wl(an|[opsx])|bond|br|vlan|ib|wg|u?tun|tailscale|docker)\d`)
 
 // ipOrInterface parses an IP address, or returns the address of the interface with that name.
 func (r *resolver) ipOrInterface(key, text string) (netip.Addr, bool) {
@@ -73,7 +73,7 @@ func (r *resolver) ipOrInterface(key, text string) (netip.Addr, bool) {
 		return a, true
 	}
 	locals, _ := r.host.Locals() // after an error, the caller asks for an IP address
-	if r.host.AnyInterface && commonInterface.MatchString(text) {
+	if r.host.AnyInterface && commonInterface().MatchString(text) {
 		text = locals[0].Interface
 	}
 	return address.OfInterface(locals, text, strings.HasSuffix(key, "_ipv6"))

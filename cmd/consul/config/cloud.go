@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/secret"
 )
 
@@ -38,14 +39,14 @@ func CloudProviders() string { return strings.Join(slices.Sorted(maps.Keys(cloud
 
 // misplacedSecret matches a secret inside another argument's value, where String would show it. A template with an empty variable
 // produces one: "client_id= secret_access_key=…".
-var misplacedSecret = regexp.MustCompile(`(secret_access_key|session_token)=`)
+var misplacedSecret = lazyregexp.New(`(secret_access_key|session_token)=`)
 
 // cloudPattern finds the provider in an entry. Consul's syntax permits quotes around both words.
-var cloudPattern = regexp.MustCompile(`(?:^|[\s"])provider"?\s*=`)
+var cloudPattern = lazyregexp.New(`(?:^|[\s"])provider"?\s*=`)
 
 // isCloudQuery reports whether an entry of retry_join asks a provider. No address has an equals sign, but a template may.
 func isCloudQuery(entry string) bool {
-	return cloudPattern.MatchString(entry) || strings.Contains(entry, "=") && !strings.Contains(entry, "{{")
+	return cloudPattern().MatchString(entry) || strings.Contains(entry, "=") && !strings.Contains(entry, "{{")
 }
 
 // ParseCloudQuery reads an entry of retry_join. It returns nil for an address. Errors do not show values.
@@ -67,7 +68,7 @@ func ParseCloudQuery(entry string) (*CloudQuery, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w in the value of %s", err, key)
 		}
-		if match := misplacedSecret.FindStringSubmatch(value); match != nil {
+		if match := misplacedSecret().FindStringSubmatch(value); match != nil {
 			return nil, fmt.Errorf(`has %s inside the value of %s; separate arguments with spaces, and write an empty value as ""`, match[1], key)
 		}
 		if _, twice := arguments[key]; twice {

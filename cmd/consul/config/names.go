@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // joins expands the addresses of agents to join.
@@ -83,7 +84,7 @@ func (r *resolver) joinEntry(key string, i int, entry string) ([]string, error) 
 }
 
 // zonePattern matches a DNS name that ends in a dot.
-var zonePattern = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)+$`)
+var zonePattern = lazyregexp.New(`^([a-z0-9_-]{1,63}\.)+$`)
 
 // domains puts the DNS zones into lower case, with a final dot.
 func (r *resolver) domains() {
@@ -105,7 +106,7 @@ func (r *resolver) zone(key, name string) string {
 		return ""
 	}
 	zone := strings.ToLower(strings.TrimSuffix(name, ".")) + "."
-	if !zonePattern.MatchString(zone) {
+	if !zonePattern().MatchString(zone) {
 		r.bad(key, "cannot be %q. Must be a DNS name", name)
 	}
 	return zone

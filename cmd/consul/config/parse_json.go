@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"unicode/utf8"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // jsonReader reads JSON token by token, to know the line of each value. Decoding into a map would lose the lines, and the
@@ -122,13 +123,13 @@ func (r *jsonReader) problem(err error) *Problem {
 }
 
 // trailingComma matches a comma after the last item.
-var trailingComma = regexp.MustCompile(`^,\s*[]}]`)
+var trailingComma = lazyregexp.New(`^,\s*[]}]`)
 
 // jsonAdvice returns what to do about the character that the decoder has refused, for the two mistakes that people make most: a
 // comma after the last item, and a comment.
 func jsonAdvice(rest []byte) string {
 	switch {
-	case trailingComma.Match(rest):
+	case trailingComma().Match(rest):
 		return "; remove the comma after the last item"
 	case bytes.HasPrefix(rest, []byte("/")) || bytes.HasPrefix(rest, []byte("#")):
 		return "; JSON has no comments: remove them, or write the file in HCL and name it .hcl"

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/netip"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	defs "github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -131,8 +131,8 @@ func (r *resolver) warnPlain(format string, args ...any) {
 }
 
 var (
-	datacenterPattern = regexp.MustCompile(`^[a-z0-9_-]+$`)
-	uuidPattern       = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+	datacenterPattern = lazyregexp.New(`^[a-z0-9_-]+$`)
+	uuidPattern       = lazyregexp.New(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 )
 
 func (r *resolver) names() {
@@ -159,13 +159,13 @@ func (r *resolver) names() {
 		r.warn("node_name", "%s", warning)
 	}
 	r.NodeID = identity.Fold(r.NodeID)
-	if r.NodeID != "" && !uuidPattern.MatchString(r.NodeID) {
+	if r.NodeID != "" && !uuidPattern().MatchString(r.NodeID) {
 		r.bad("node_id", "cannot be %q. Must be a UUID, as in 0b6c9d3e-54a0-4b9d-8e0f-0f8d8f3c2a11", r.NodeID)
 	}
 }
 
 func (r *resolver) datacenterName(key, name string) {
-	if !datacenterPattern.MatchString(name) {
+	if !datacenterPattern().MatchString(name) {
 		r.bad(key, "cannot be %q. Please use only [a-z0-9-_]", name)
 	}
 }
@@ -178,7 +178,7 @@ const (
 	reservedMeta = "consul-" // the prefix of Consul's own keys
 )
 
-var metaKeyPattern = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
+var metaKeyPattern = lazyregexp.New(`^[A-Za-z0-9_-]+$`)
 
 func (r *resolver) meta() {
 	if n := len(r.NodeMeta); n > maxMetaPairs {
@@ -187,7 +187,7 @@ func (r *resolver) meta() {
 	}
 	for _, k := range sortedKeys(r.NodeMeta) {
 		switch {
-		case len(k) > maxMetaKey || !metaKeyPattern.MatchString(k):
+		case len(k) > maxMetaKey || !metaKeyPattern().MatchString(k):
 			r.bad("node_meta", "has key %q. Keys must be 1 to %d letters, digits, dashes and underscores", k, maxMetaKey)
 		case strings.HasPrefix(k, reservedMeta):
 			r.bad("node_meta", "has key %q. Keys that start with %q are reserved", k, reservedMeta)
@@ -344,7 +344,7 @@ func (r *resolver) queries() {
 
 // canSend reports whether a header can be sent.
 func canSend(name, value string) bool {
-	return headerPattern.MatchString(name) && !strings.ContainsAny(value, "\r\n\x00")
+	return headerPattern().MatchString(name) && !strings.ContainsAny(value, "\r\n\x00")
 }
 
 // networks parses the networks of a key.
@@ -390,7 +390,7 @@ func (r *resolver) telemetry() {
 }
 
 // headerPattern matches the name of an HTTP header (RFC 9110).
-var headerPattern = regexp.MustCompile("^[!#$%&'*+.^_`|~0-9A-Za-z-]+$")
+var headerPattern = lazyregexp.New("^[!#$%&'*+.^_`|~0-9A-Za-z-]+$")
 
 // definitions checks the rules for definitions that depend on other definitions or other keys. The decoder checks each by
 // itself. Without these checks, the agent would end when it registers them.
@@ -409,9 +409,9 @@ func (r *resolver) definitions() {
 
 // idProblems returns the definitions that an agent refuses because of others, or because of its settings.
 func idProblems(ids []usedID, server, scripts bool) (problems Problems) {
-	spelled := map[[2]string]usedID{} // by kind and ID in lower case
+	spelled := map[[2]string]usedID{}
 	for _, u := range ids {
-		key := [2]string{u.what, identity.Fold(u.id)}
+		key := u.folded()
 		if other, taken := spelled[key]; taken && other.id != u.id {
 			problems.add(u.at, "%s %q and %q, at %s, have the same ID in the catalog, which ignores case; change one of the IDs", u.what, u.id, other.id, other.at)
 		}
@@ -425,6 +425,9 @@ func idProblems(ids []usedID, server, scripts bool) (problems Problems) {
 	}
 	return problems
 }
+
+// folded returns the kind and the ID as the catalog compares it.
+func (u usedID) folded() [2]string { return [2]string{u.what, identity.Fold(u.id)} }
 
 // mesh checks the provider of the certificate authority and the default for intentions.
 func (r *resolver) mesh() {

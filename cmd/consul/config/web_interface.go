@@ -3,16 +3,16 @@ package config
 import (
 	"net/url"
 	"path"
-	"regexp"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/secret"
 )
 
 var (
-	contentPathPattern = regexp.MustCompile(`^/([A-Za-z0-9_-]+/){1,8}$`)
+	contentPathPattern = lazyregexp.New(`^/([A-Za-z0-9_-]+/){1,8}$`)
 	// placeholderPattern finds what is replaced in the address of a dashboard.
-	placeholderPattern = regexp.MustCompile(`{{\s*(.*?)\s*}}`)
+	placeholderPattern = lazyregexp.New(`{{\s*(.*?)\s*}}`)
 )
 
 // webInterface checks the settings of the web interface, and where it is served. A directory of the user replaces it.
@@ -22,7 +22,7 @@ func (r *resolver) webInterface() {
 	}
 	r.metricsProxy()
 	path := "/" + strings.Trim(r.UI.ContentPath, "/") + "/"
-	if !contentPathPattern.MatchString(path) || len(path) > 60 || strings.HasPrefix(path, "/v1/") {
+	if !contentPathPattern().MatchString(path) || len(path) > 60 || strings.HasPrefix(path, "/v1/") {
 		r.bad("ui_config.content_path", "cannot be %q. Must be a path of letters, digits, dashes and underscores, such as /ui/, and not below /v1/", r.UI.ContentPath)
 		return
 	}
@@ -92,7 +92,7 @@ func header(described map[string]any) (name, value string) {
 // dashboard checks the address of a dashboard. The host must not depend on what a service is called.
 func (r *resolver) dashboard(name, address string) {
 	const key = "ui_config.dashboard_url_templates"
-	u, err := url.Parse(placeholderPattern.ReplaceAllString(address, "x"))
+	u, err := url.Parse(placeholderPattern().ReplaceAllString(address, "x"))
 	fixed, _, _ := strings.Cut(address, "{{")
 	switch {
 	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
@@ -100,7 +100,7 @@ func (r *resolver) dashboard(name, address string) {
 	case strings.Count(fixed, "/") < 3 && strings.Contains(address, "{{"):
 		r.bad(key, "has %q for %q. Placeholders are only allowed after the hostname", address, name)
 	}
-	for _, found := range placeholderPattern.FindAllStringSubmatch(address, -1) {
+	for _, found := range placeholderPattern().FindAllStringSubmatch(address, -1) {
 		switch found[1] {
 		case "Service.Name", "Service.Namespace", "Service.Partition", "Datacenter":
 		default:

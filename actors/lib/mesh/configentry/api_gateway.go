@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/routecheck"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 func normalizeAPIGateway(e *api.APIGatewayConfigEntry) {
@@ -24,7 +24,7 @@ func normalizeAPIGateway(e *api.APIGatewayConfigEntry) {
 }
 
 // listenerName matches dot-separated DNS labels.
-var listenerName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`)
+var listenerName = lazyregexp.New(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`)
 
 func checkAPIGateway(e *api.APIGatewayConfigEntry) error {
 	if len(e.Listeners) == 0 {
@@ -32,7 +32,7 @@ func checkAPIGateway(e *api.APIGatewayConfigEntry) error {
 	}
 	names, ports := map[string]bool{}, map[int]api.APIGatewayListener{}
 	for _, l := range e.Listeners {
-		if !listenerName.MatchString(l.Name) {
+		if !listenerName().MatchString(l.Name) {
 			return fmt.Errorf("listener name %q is invalid, must be at least 1 character and contain only letters, numbers, or dashes", l.Name)
 		}
 		if names[l.Name] {

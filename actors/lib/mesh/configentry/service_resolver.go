@@ -4,23 +4,23 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // A subset name becomes a label in the SNI.
-var subsetName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+var subsetName = lazyregexp.New(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 func checkServiceResolver(e *api.ServiceResolverConfigEntry) error {
 	for _, name := range slices.Sorted(maps.Keys(e.Subsets)) {
 		if name == "" {
 			return errors.New("Subset defined with empty name")
 		}
-		if !subsetName.MatchString(name) {
+		if !subsetName().MatchString(name) {
 			return fmt.Errorf("Subset %q is invalid: must be 63 characters or fewer, begin or end with lower case alphanumeric characters, and contain lower case alphanumeric characters or '-' in between", name)
 		}
 	}

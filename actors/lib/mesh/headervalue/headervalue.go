@@ -4,9 +4,10 @@ package headervalue
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // Variable is a placeholder such as %REQ(X-User):20%.
@@ -21,7 +22,9 @@ type Value struct {
 	variables []Variable
 }
 
-var variablePattern = regexp.MustCompile(`^%([A-Z0-9_]+)(?:\((.*?)\))?(?::([0-9]+))?%`)
+const variableSyntax = `%([A-Z0-9_]+)(?:\((.*?)\))?(?::([0-9]+))?%`
+
+var variablePattern = lazyregexp.New(`^` + variableSyntax)
 
 // Parse parses a header value. It returns an error for an unknown or malformed variable; see also Check.
 func Parse(value string) (Value, error) {
@@ -50,7 +53,7 @@ func Parse(value string) (Value, error) {
 
 // parseVariable parses the variable at the start of a string, and returns its size in bytes.
 func parseVariable(text string) (v Variable, size int, err error) {
-	found := variablePattern.FindStringSubmatch(text)
+	found := variablePattern().FindStringSubmatch(text)
 	if found == nil {
 		return v, 0, errUnknown
 	}
@@ -76,7 +79,7 @@ func ForEnvoy(value string) string {
 	if _, err := Parse(value); err != nil {
 		return strings.ReplaceAll(value, "%", "%%")
 	}
-	return placeholders.ReplaceAllStringFunc(value, func(text string) string {
+	return placeholders().ReplaceAllStringFunc(value, func(text string) string {
 		name, argument, _ := strings.Cut(text, "(")
 		if short, ok := shortNames[name]; ok {
 			return short + "(" + argument
@@ -86,7 +89,7 @@ func ForEnvoy(value string) string {
 }
 
 // placeholders matches each variable and escaped percent sign in a valid value.
-var placeholders = regexp.MustCompile(`%%|` + strings.TrimPrefix(variablePattern.String(), "^"))
+var placeholders = lazyregexp.New(`%%|` + variableSyntax)
 
 // shortNames maps the aliases that Envoy has only since 1.37 to the names that every version knows.
 var shortNames = map[string]string{"%REQUEST_HEADER": "%REQ", "%RESPONSE_HEADER": "%RESP", "%RESPONSE_TRAILER": "%TRAILER"}

@@ -3,9 +3,10 @@ package headervalue
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // syntax lists what may follow a variable's name.
@@ -90,16 +91,17 @@ var arguments = []struct {
 	{whole(`COMMON_DURATION`), whole(`[^:]*:[^:]*(:[mun]s)?`), "START:END, optionally followed by :ms, :us or :ns"},
 	{whole(`.*FILTER_STATE`), whole(`[^:]+(:(PLAIN|TYPED|FIELD:[^:]+)?)?`), "a key, optionally followed by :PLAIN, :TYPED or :FIELD:NAME"},
 	{whole(`PER_REQUEST_STATE`), whole(`[^:]+`), "a key without a colon"},
-	{whole(`.*_TIME(_LOCAL)?|.*_V_(START|END)`), func(format string) bool { return !lineBreak.MatchString(format) }, "a time format without %n"},
+	{whole(`.*_TIME(_LOCAL)?|.*_V_(START|END)`), func(format string) bool { return !lineBreak().MatchString(format) }, "a time format without %n"},
 	{whole(`REQ|RESP|.*(HEADER|TRAILER)`), whole(headerName + `(\?` + headerName + `)?`), "a header name"},
 }
 
 const headerName = "(:?[-\\w!#$%&'*+.^`|~]+)?"
 
-var lineBreak = regexp.MustCompile(`%[-_0^#]*[1-9]*[EO]?n`)
+var lineBreak = lazyregexp.New(`%[-_0^#]*[1-9]*[EO]?n`)
 
 func whole(expression string) func(string) bool {
-	return regexp.MustCompile(`^(?:` + expression + `)$`).MatchString
+	pattern := lazyregexp.New(`^(?:` + expression + `)$`)
+	return func(text string) bool { return pattern().MatchString(text) }
 }
 
 // Check returns an error for a value that a client may not write. Unlike Parse, it also checks the variables' arguments. A stored
@@ -118,11 +120,11 @@ func Check(value string) error {
 
 // privateVariable matches the variables that read a proxy's environment, or what its filters have stored, such as JWT claims. It also
 // matches inside arguments and after %%, because some Envoy versions unescape the JSON form of a metadata variable before they parse a value.
-var privateVariable = regexp.MustCompile(`%(ENVIRONMENT|(?:DYNAMIC|CLUSTER|UPSTREAM)_METADATA|(?:UPSTREAM_)?FILTER_STATE|PER_REQUEST_STATE)\(`)
+var privateVariable = lazyregexp.New(`%(ENVIRONMENT|(?:DYNAMIC|CLUSTER|UPSTREAM)_METADATA|(?:UPSTREAM_)?FILTER_STATE|PER_REQUEST_STATE)\(`)
 
 // CheckPublic returns an error if a value can reveal private data of the proxy that expands it.
 func CheckPublic(value string) error {
-	if found := privateVariable.FindStringSubmatch(value); found != nil {
+	if found := privateVariable().FindStringSubmatch(value); found != nil {
 		return fmt.Errorf("the variable %s would reveal private data of the callers' proxies; set the header in the calling service "+
 			"or in a gateway's config entry", found[1])
 	}

@@ -2,7 +2,6 @@ package ignored
 
 import (
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -10,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/messages/keyname"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -104,7 +104,7 @@ func contradictsPort(v, service reflect.Value) bool {
 	return port != 0 && named != 0 && port != named
 }
 
-var dnsLabel = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}$`)
+var dnsLabel = lazyregexp.New(`^[A-Za-z0-9_-]{1,63}$`)
 
 func hasNameUnfitForDNS(v, _ reflect.Value) bool {
 	seen := map[string]bool{}
@@ -112,6 +112,6 @@ func hasNameUnfitForDNS(v, _ reflect.Value) bool {
 		name := strings.ToLower(p.Name)
 		repeated := seen[name]
 		seen[name] = true
-		return repeated || !dnsLabel.MatchString(p.Name)
+		return repeated || !dnsLabel().MatchString(p.Name)
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"regexp"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // HeaderValue returns the condition on a header's value that the proxies evaluate. If a match counts against the caller, it includes
@@ -75,13 +77,13 @@ func (t Text) caseless() string {
 func anyElement(regex string) string { return between(`(?:.*,[ \t]*)?`, regex, `(?:[ \t]*,.*)?`) }
 
 // hostParts splits a host into its name, without the root domain's dot, and a default port. Any other port stays in the name.
-var hostParts = regexp.MustCompile(`^(.+?)\.?(?::(80|443))?$`)
+var hostParts = lazyregexp.New(`^(.+?)\.?(?::(80|443))?$`)
 
 // anyHost widens a condition on the host to any case, trailing dots, user information, and any port unless the condition names one.
 func anyHost(value Text) string {
 	port := ".*"
 	for _, host := range []*string{&value.Exact, &value.Suffix} {
-		if parts := hostParts.FindStringSubmatch(strings.Replace(*host, ".:", ":", 1)); parts != nil {
+		if parts := hostParts().FindStringSubmatch(strings.Replace(*host, ".:", ":", 1)); parts != nil {
 			if *host = parts[1]; parts[2] != "" {
 				port = "(?:0*" + parts[2] + ")?"
 			}

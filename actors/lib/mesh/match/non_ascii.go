@@ -10,6 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // Envoy matches a regular expression against bytes, and reads the expression itself as bytes (Latin-1). Matcher does the same. A
@@ -43,13 +45,13 @@ func isASCII(text string) bool {
 }
 
 // namesNonASCII matches a token with a non-ASCII character, an escape for one, or a Unicode class.
-var namesNonASCII = regexp.MustCompile(`(?s)^(?:[^\\]|\\.)*?(?:` + nonASCII +
+var namesNonASCII = lazyregexp.New(`(?s)^(?:[^\\]|\\.)*?(?:` + nonASCII +
 	`|\\(?:[pP]|x[89a-fA-F]|x\{0*(?:[89a-fA-F]|[1-9a-fA-F][[:xdigit:]])[[:xdigit:]]|[2-7][0-7]{2}))`)
 
 func isNonASCIILiteral(token string) bool { return token[0] >= utf8.RuneSelf }
 
 func isNonASCIIClass(token string) bool {
-	return (token[0] == '[' || token[0] == '\\') && namesNonASCII.MatchString(token)
+	return (token[0] == '[' || token[0] == '\\') && namesNonASCII().MatchString(token)
 }
 
 // ignoresCase reports whether any part of a regular expression has the flag i.

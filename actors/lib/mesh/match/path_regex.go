@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // Limits on the work and the result of TargetRegex.
@@ -223,11 +225,11 @@ func pathCharacters(ranges []rune) string {
 }
 
 // wideRange matches a Unicode class, or the end of a range beyond ASCII. The parser may have to fold each of their characters.
-var wideRange = regexp.MustCompile(`\\[pP]|-(?:\\x\{|[^\x00-\x7f])`)
+var wideRange = lazyregexp.New(`\\[pP]|-(?:\\x\{|[^\x00-\x7f])`)
 
 // RegexSteps estimates the work of compiling a regex, in the steps of TargetRegex.
 func RegexSteps(regex string) int {
-	steps := len(regex) + maxRegexSteps*len(wideRange.FindAllStringIndex(regex, -1))
+	steps := len(regex) + maxRegexSteps*len(wideRange().FindAllStringIndex(regex, -1))
 	if re, err := syntax.Parse(regex, syntax.Perl); err == nil {
 		steps += expandedSize(re)
 	}

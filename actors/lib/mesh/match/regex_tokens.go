@@ -3,16 +3,18 @@ package match
 import (
 	"regexp"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // regexToken matches one token of a valid regular expression: quoted text, an escape, a character class, the start of a group with
 // flags or a name, a counted repetition, or a single character.
-var regexToken = regexp.MustCompile(`(?s)\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP].|\\x..|\\[0-7]{1,3}|\\.|` +
+var regexToken = lazyregexp.New(`(?s)\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP].|\\x..|\\[0-7]{1,3}|\\.|` +
 	`\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\]])*\]|\(\?(?:P?<\w+>|[a-zA-Z-]*[:)])|\{\d+(?:,\d*)?\}|.`)
 
 // tokensOf splits a valid regular expression. Quoted text becomes one token for each character.
 func tokensOf(regex string) (tokens []string) {
-	for _, token := range regexToken.FindAllString(regex, -1) {
+	for _, token := range regexToken().FindAllString(regex, -1) {
 		quoted, isQuoted := strings.CutPrefix(token, `\Q`)
 		if !isQuoted {
 			tokens = append(tokens, token)

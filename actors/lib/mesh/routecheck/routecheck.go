@@ -20,6 +20,7 @@ import (
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/headervalue"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // Origin says where a route comes from.
@@ -55,14 +56,14 @@ func QueryName(name string) error {
 	return nil
 }
 
-var unicodeClass = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\\[pP](?:\{\^?([^}]*)\}|(.))|(\\x\{0*[1-9a-fA-F][0-9a-fA-F]{2,}\}|\\[4-7][0-7]{2})|\\.`)
+var unicodeClass = lazyregexp.New(`\\Q.*?(?:\\E|$)|\\[pP](?:\{\^?([^}]*)\}|(.))|(\\x\{0*[1-9a-fA-F][0-9a-fA-F]{2,}\}|\\[4-7][0-7]{2})|\\.`)
 
 // Regex returns an error for a regular expression that Go or Envoy's RE2 cannot compile. Go knows more names for Unicode classes.
 func Regex(expression string) error {
 	if _, err := regexp.Compile(expression); err != nil {
 		return err
 	}
-	for _, found := range unicodeClass.FindAllStringSubmatch(expression, -1) {
+	for _, found := range unicodeClass().FindAllStringSubmatch(expression, -1) {
 		if found[3] != "" { // Envoy 1.40 compiles regexes as Latin-1
 			return fmt.Errorf("Envoy rejects the escape %s: write the character itself", found[0])
 		}
@@ -200,15 +201,15 @@ func (o Origin) changes(m *api.HTTPHeaderModifiers, request bool) error {
 }
 
 var (
-	headerName = regexp.MustCompile("^[-!#$%&'*+.^_`|~0-9A-Za-z]+$")
-	hostValue  = regexp.MustCompile(`^[-._~:\[\]0-9A-Za-z]+$`)
+	headerName = lazyregexp.New("^[-!#$%&'*+.^_`|~0-9A-Za-z]+$")
+	hostValue  = lazyregexp.New(`^[-._~:\[\]0-9A-Za-z]+$`)
 )
 
 func checkName(name string) error {
 	switch {
 	case strings.HasPrefix(name, ":"):
 		return errPseudoHeader
-	case len(name) > maxHeaderBytes || !headerName.MatchString(name):
+	case len(name) > maxHeaderBytes || !headerName().MatchString(name):
 		return errHeaderName
 	}
 	return nil
@@ -219,7 +220,7 @@ func (o Origin) checkValue(name, value string, request bool) error {
 	switch {
 	case IsHost(name) && !request:
 		return errResponseHost
-	case IsHost(name) && !hostValue.MatchString(value):
+	case IsHost(name) && !hostValue().MatchString(value):
 		return errHostValue
 	case len(headervalue.ForEnvoy(value)) > maxHeaderBytes:
 		return fmt.Errorf("the value is longer than %d bytes", maxHeaderBytes)

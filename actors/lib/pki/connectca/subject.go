@@ -4,11 +4,11 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -46,7 +46,7 @@ func (s *subject) mayHave(name string, others []string) bool {
 	switch {
 	case s.Kind == identity.KindServer:
 		return name == s.peeringName()
-	case s.Kind == identity.KindGateway, !isCertificateName(name), anyServer.MatchString(name):
+	case s.Kind == identity.KindGateway, !isCertificateName(name), anyServer().MatchString(name):
 		return false
 	case wildcard:
 		return s.Kind == identity.KindService && !s.isServer("server."+host, others) // the wildcard covers that name
@@ -56,7 +56,7 @@ func (s *subject) mayHave(name string, others []string) bool {
 }
 
 // anyServer matches the names of servers in any datacenter, including one that has not joined yet.
-var anyServer = regexp.MustCompile(`(^|\.)server\.[^.]+\.consul\.?$|^(server|\*)\.[^.]+\.peering\.[^.]+\.consul\.?$`)
+var anyServer = lazyregexp.New(`(^|\.)server\.[^.]+\.consul\.?$|^(server|\*)\.[^.]+\.peering\.[^.]+\.consul\.?$`)
 
 // isServer reports whether a DNS name is one of a server of this datacenter, or of the others.
 func (s *subject) isServer(name string, others []string) bool {

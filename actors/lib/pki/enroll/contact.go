@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/pki/agentca"
 	"github.com/actor-consul/consul/actors/lib/util/platform"
 	"github.com/actor-consul/consul/messages/credentialrpc"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -235,7 +235,7 @@ func isTimeout(err error) bool {
 }
 
 // localAddress matches the part of a network error that differs for each connection.
-var localAddress = regexp.MustCompile(`\S+:\d+->`)
+var localAddress = lazyregexp.New(`\S+:\d+->`)
 
 // explain describes a failed call and its remedy. The text stays the same while the cause does.
 func explain(err error) string {
@@ -256,6 +256,6 @@ func explain(err error) string {
 		}
 		return op.Err.Error() + unreachable
 	default:
-		return localAddress.ReplaceAllString(err.Error(), "")
+		return localAddress().ReplaceAllString(err.Error(), "")
 	}
 }

@@ -4,12 +4,12 @@ import (
 	"crypto/x509"
 	"net"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/pki/agentca"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // maxNames limits the names that a certificate has in addition to its role's.
@@ -23,8 +23,8 @@ var ServerNames = Table[map[string][]string]{Prefix + "server-names"}
 
 // Firefox rejects a whole certificate for one malformed name, such as one that ends in a number.
 var (
-	validDNSName = regexp.MustCompile(`^(\w([\w-]{0,61}\w)?\.)+$`)
-	endsInNumber = regexp.MustCompile(`(^|\.)\d+$`)
+	validDNSName = lazyregexp.New(`^(\w([\w-]{0,61}\w)?\.)+$`)
+	endsInNumber = lazyregexp.New(`(^|\.)\d+$`)
 )
 
 // Names are the DNS names and IP addresses that an agent wants in its certificate.
@@ -41,7 +41,7 @@ func CertName(name string) string {
 		}
 		return ip.String()
 	}
-	if name = strings.TrimSuffix(name, "."); len(name) > 253 || !validDNSName.MatchString(name+".") || endsInNumber.MatchString(name) {
+	if name = strings.TrimSuffix(name, "."); len(name) > 253 || !validDNSName().MatchString(name+".") || endsInNumber().MatchString(name) {
 		return ""
 	}
 	return strings.ToLower(name)

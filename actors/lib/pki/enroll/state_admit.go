@@ -3,7 +3,6 @@ package enroll
 import (
 	"crypto/subtle"
 	"fmt"
-	"regexp"
 	"slices"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/credentialrpc"
 	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -23,13 +23,13 @@ const (
 
 // The name becomes part of an ACL rule and of a certificate.
 var (
-	validName   = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
-	validNodeID = regexp.MustCompile(`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
+	validName   = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
+	validNodeID = lazyregexp.New(`^[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}$`)
 )
 
 // CheckName returns an error if a secure cluster does not accept a node name.
 func CheckName(node string) error {
-	if !validName.MatchString(node) {
+	if !validName().MatchString(node) {
 		return credentialrpc.Rejectf("a node name must have 1 to 128 letters, digits, dots, dashes or underscores; set one with -node")
 	}
 	return nil
@@ -148,7 +148,7 @@ func checkNode(view *state.View, msg *credentialrpc.Sync, node *Node) error {
 	if err := CheckName(r.Node); err != nil {
 		return err
 	}
-	if len(r.Secret) < minSecret || !validNodeID.MatchString(r.NodeID) {
+	if len(r.Secret) < minSecret || !validNodeID().MatchString(r.NodeID) {
 		return credentialrpc.Rejectf("the request has no valid node secret and node ID")
 	}
 	holder, err := Nodes.Get(view, r.Node)

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/rules/authmethod"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -113,16 +113,16 @@ func (b *bindings) addTemplate(r *wire.ACLBindingRule, name string, variables ma
 }
 
 // variable is an expression in a name; $${ stands for a literal ${.
-var variable = regexp.MustCompile(`\$?\$\{([^}]*)(\}?)`)
+var variable = lazyregexp.New(`\$?\$\{([^}]*)(\}?)`)
 
 // fillIn replaces the variables in a name by their values in lower case, as most names need them.
 func fillIn(text string, variables map[string]string) (string, error) {
 	var failed error
-	filled := variable.ReplaceAllStringFunc(text, func(found string) string {
+	filled := variable().ReplaceAllStringFunc(text, func(found string) string {
 		if rest, escaped := strings.CutPrefix(found, "$${"); escaped {
 			return "${" + rest
 		}
-		parts := variable.FindStringSubmatch(found)
+		parts := variable().FindStringSubmatch(found)
 		name := strings.TrimSpace(parts[1])
 		value, ok := variables[name]
 		switch {

@@ -6,8 +6,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/hashicorp/go-bexpr/grammar"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // The limits of a filter expression: its length in bytes, the nesting depth of parentheses and "not", and the parser steps for one
@@ -28,12 +31,12 @@ type parser struct {
 
 // Patterns for the parts of an expression, anchored at the start of the unparsed input.
 var (
-	spaces     = regexp.MustCompile(`^[ \t\r\n]*`)
-	notWord    = regexp.MustCompile(`^not[ \t\r\n]+`)
-	andWord    = regexp.MustCompile(`^[ \t\r\n]+and[ \t\r\n]+`)
-	orWord     = regexp.MustCompile(`^[ \t\r\n]+or[ \t\r\n]+`)
-	collection = regexp.MustCompile(`^(any|all)[ \t\r\n][^{]*\{`)
-	comparison = comparisonPattern()
+	spaces     = lazyregexp.New(`^[ \t\r\n]*`)
+	notWord    = lazyregexp.New(`^not[ \t\r\n]+`)
+	andWord    = lazyregexp.New(`^[ \t\r\n]+and[ \t\r\n]+`)
+	orWord     = lazyregexp.New(`^[ \t\r\n]+or[ \t\r\n]+`)
+	collection = lazyregexp.New(`^(any|all)[ \t\r\n][^{]*\{`)
+	comparison = sync.OnceValue(comparisonPattern)
 )
 
 // comparisonPattern returns a pattern that matches one whole comparison. It captures the operands and the word "in".
@@ -55,12 +58,12 @@ func parseFilter(text string) (grammar.Expression, error) {
 		return nil, fmt.Errorf("the expression has %d bytes, the limit is %d", len(text), MaxFilterLength)
 	}
 	p := &parser{text: text}
-	p.skip(spaces)
+	p.skip(spaces())
 	e, err := p.or()
 	if err != nil {
 		return nil, err
 	}
-	if p.skip(spaces); p.at < len(text) {
+	if p.skip(spaces()); p.at < len(text) {
 		return nil, p.expected(`"and", "or" or the end of the expression. A value that is not only letters, digits and _ needs quotes`)
 	}
 	return e, nil
@@ -73,10 +76,12 @@ func (p *parser) skip(what *regexp.Regexp) bool {
 	return found != ""
 }
 
-func (p *parser) or() (grammar.Expression, error) { return p.chain(orWord, grammar.BinaryOpOr, p.and) }
+func (p *parser) or() (grammar.Expression, error) {
+	return p.chain(orWord(), grammar.BinaryOpOr, p.and)
+}
 
 func (p *parser) and() (grammar.Expression, error) {
-	return p.chain(andWord, grammar.BinaryOpAnd, p.not)
+	return p.chain(andWord(), grammar.BinaryOpAnd, p.not)
 }
 
 // chain parses a sequence of operands joined by one operator.
@@ -102,7 +107,7 @@ func (p *parser) not() (grammar.Expression, error) {
 	}
 	defer func() { p.depth-- }()
 	begin := p.at
-	if !p.skip(notWord) {
+	if !p.skip(notWord()) {
 		return p.group()
 	}
 	operand, err := p.not()
@@ -128,12 +133,12 @@ func (p *parser) group() (grammar.Expression, error) {
 	}
 	begin := p.at
 	p.at++
-	p.skip(spaces)
+	p.skip(spaces())
 	e, err := p.or()
 	if err != nil {
 		return nil, err
 	}
-	if p.skip(spaces); p.at == len(p.text) {
+	if p.skip(spaces()); p.at == len(p.text) {
 		p.at = begin
 		return nil, p.errorf(`rule "grouping": Unmatched parentheses`)
 	}
@@ -147,7 +152,7 @@ func (p *parser) group() (grammar.Expression, error) {
 // compare parses a comparison, if there is one.
 func (p *parser) compare() (grammar.Expression, bool) {
 	rest := p.text[p.at:]
-	found := comparison.FindStringSubmatchIndex(rest)
+	found := comparison().FindStringSubmatchIndex(rest)
 	if found == nil {
 		return nil, false
 	}
@@ -170,7 +175,7 @@ func (p *parser) compare() (grammar.Expression, bool) {
 
 // noComparison returns go-bexpr's error for the unparsed input.
 func (p *parser) noComparison() error {
-	if collection.MatchString(p.text[p.at:]) {
+	if collection().MatchString(p.text[p.at:]) {
 		return errors.New("any and all are not supported; a selector through a list, such as Checks.Status, matches if any element does")
 	}
 	before := strings.Map(func(r rune) rune {

@@ -7,13 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"github.com/actor-consul/consul/actors/lib/pki/connectca"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -35,7 +35,7 @@ var (
 	ErrTokenUsed       = wire.NewError("a new peering token must be generated")
 )
 
-var peerName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+var peerName = lazyregexp.New(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 
 // checkPeering validates what generating a token and establishing a peering have in common.
 func checkPeering(env *Env, args *wire.PeeringRequest) error {
@@ -45,7 +45,7 @@ func checkPeering(env *Env, args *wire.PeeringRequest) error {
 	if env.NoPeering {
 		return ErrPeeringDisabled
 	}
-	if !peerName.MatchString(args.PeerName) {
+	if !peerName().MatchString(args.PeerName) {
 		return fmt.Errorf("%.100s is not a valid peer name: a valid peering name must consist of lower case alphanumeric characters or '-', "+
 			"and must start and end with an alphanumeric character", args.PeerName)
 	}

@@ -2,9 +2,9 @@ package endpoint
 
 import (
 	"fmt"
-	"regexp"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -15,7 +15,7 @@ var (
 	WebLogoutRead = Read[wire.KeyRequest, wire.WebLogoutResponse]{"ACL.WebLogoutRead", AnyDC, webLogoutRead}
 )
 
-var webLogin = regexp.MustCompile(`^[\w-]{16}$`)
+var webLogin = lazyregexp.New(`^[\w-]{16}$`)
 
 func webLogoutsKey(login string) string { return fmt.Sprintf("web-logouts/%.2s", login) }
 
@@ -26,7 +26,7 @@ func prepareWebLogout(env *Env, args *wire.WebLogoutRequest, reply *bool) (*wire
 	if g, ok := env.Rights.(*acl.Grant); ok && g.Anonymous {
 		return nil, fmt.Errorf("%w: send the login's token", wire.ErrPermissionDenied)
 	}
-	if !webLogin.MatchString(args.Login) {
+	if !webLogin().MatchString(args.Login) {
 		return nil, fmt.Errorf("%w: a login ID has 16 characters in base64url", wire.ErrInvalidRequest)
 	}
 	if *reply = true; hasNonce(env, webLogoutsKey(args.Login), args.Login) {

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/secret"
 )
 
@@ -119,10 +119,10 @@ func (c *AWS) trusts(arn string) bool {
 
 // awsHost matches the hosts of the services STS and IAM. It must match no host that a client of AWS can have for itself, such as
 // that of a bucket.
-var awsHost = regexp.MustCompile(`^(sts|iam)(-fips)?(\.(us-gov|[a-z]{2}(-[a-z]+)+-[0-9]+))?\.amazonaws\.com(\.cn)?$`)
+var awsHost = lazyregexp.New(`^(sts|iam)(-fips)?(\.(us-gov|[a-z]{2}(-[a-z]+)+-[0-9]+))?\.amazonaws\.com(\.cn)?$`)
 
 // isAWSHost reports whether a host belongs to a service, sts or iam.
 func isAWSHost(host, service string) bool {
-	found := awsHost.FindStringSubmatch(host)
+	found := awsHost().FindStringSubmatch(host)
 	return found != nil && found[1] == service
 }

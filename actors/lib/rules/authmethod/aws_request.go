@@ -5,9 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // The headers in which clients send what is not for AWS. The names are Consul's.
@@ -100,7 +101,7 @@ func readHeaders(text []byte) (awsHeaders, error) {
 }
 
 // signedHeaders finds the names of the headers that a signature covers.
-var signedHeaders = regexp.MustCompile(`^AWS4-HMAC-SHA256 .*\bSignedHeaders=([^, ]+)`)
+var signedHeaders = lazyregexp.New(`^AWS4-HMAC-SHA256 .*\bSignedHeaders=([^, ]+)`)
 
 // amzHeaders are the headers for AWS that clients may send.
 var amzHeaders = []string{"x-amz-algorithm", "x-amz-content-sha256", "x-amz-credential", "x-amz-date", "x-amz-security-token", "x-amz-signature", "x-amz-signedheaders"}
@@ -126,7 +127,7 @@ func (c *AWS) request(service, endpoint, method, address, body string, headers a
 	if err != nil || !isAWSHost(to.Host, service) && (endpoint == "" || to.Host != own.Host) {
 		return nil, fmt.Errorf("invalid %s hostname: %q", strings.ToUpper(service), to.Host)
 	}
-	found := signedHeaders.FindStringSubmatch(headers.get("Authorization"))
+	found := signedHeaders().FindStringSubmatch(headers.get("Authorization"))
 	if found == nil {
 		return nil, errors.New("missing Authorization header")
 	}

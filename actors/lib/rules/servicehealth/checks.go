@@ -4,9 +4,9 @@ package servicehealth
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -67,7 +67,7 @@ func StateOf(checks wire.HealthChecks) string {
 }
 
 // checked matches the prefix of a check's output that only names the check's target.
-var checked = regexp.MustCompile(`^(?:HTTP [A-Z]+ \S+: |\w+ "?https?://\S+: )?(?:(?:dial|read) (?:tcp|udp|unix) \S+: )?(?:connect: |read: )?`)
+var checked = lazyregexp.New(`^(?:HTTP [A-Z]+ \S+: |\w+ "?https?://\S+: )?(?:(?:dial|read) (?:tcp|udp|unix) \S+: )?(?:connect: |read: )?`)
 
 // Gist returns in a few words why a check does not pass. It is the same for instances that fail for the same reason.
 func Gist(c *wire.HealthCheck) string {
@@ -75,7 +75,7 @@ func Gist(c *wire.HealthCheck) string {
 		return "maintenance: " + cmp.Or(FirstLine(c.Notes), "no reason given")
 	}
 	line, _, _ := strings.Cut(strings.TrimSpace(c.Output), "\n")
-	line, _, _ = strings.Cut(line[len(checked.FindString(line)):], " (last output before timeout")
+	line, _, _ = strings.Cut(line[len(checked().FindString(line)):], " (last output before timeout")
 	line = strings.Replace(strings.TrimSuffix(strings.TrimSpace(line), " Output:"), " Output: ", ": ", 1)
 	return cmp.Or(FirstLine(line), cmp.Or(c.Name, c.CheckID)+": no output")
 }

@@ -3,11 +3,11 @@ package servicehealth
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -100,7 +100,7 @@ func AddProxyChecks(all, proxies []*wire.CheckServiceNode) (orphans []*wire.Chec
 }
 
 // mirrorsMaintenance matches the output of an alias check whose target is in maintenance.
-var mirrorsMaintenance = regexp.MustCompile(`^Aliased check "(Node|Service) Maintenance Mode"`)
+var mirrorsMaintenance = lazyregexp.New(`^Aliased check "(Node|Service) Maintenance Mode"`)
 
 // addAliases adds a proxy's alias checks that are worse than its instance. Usually they only repeat the instance's status, but not at the
 // same moment, so one that mirrors a maintenance counts only as a warning.
@@ -110,7 +110,7 @@ func addAliases(n, proxy *wire.CheckServiceNode) {
 			continue
 		}
 		alias := *c
-		if mirrorsMaintenance.MatchString(c.Output) {
+		if mirrorsMaintenance().MatchString(c.Output) {
 			alias.Status, alias.Output = wire.HealthWarning, "its alias check's target is in maintenance"
 		}
 		if Badness(alias.Status) < Badness(StateOf(n.Checks)) {

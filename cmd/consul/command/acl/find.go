@@ -3,12 +3,12 @@ package acl
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/util/nearest"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // anonymousTokenID is the accessor ID of the token that a request without a token uses.
@@ -117,7 +117,7 @@ func (k aclKind) near(acl *api.ACL, name string) string {
 }
 
 // unknownLink matches the error of a server about a link to an object that does not exist.
-var unknownLink = regexp.MustCompile(`[Nn]o such ACL (policy|role) with name "([^"]+)"|auth method with name "([^"]+)"|[Ii]nvalid templated (?:policy )?[Nn]ame: (\S+)`)
+var unknownLink = lazyregexp.New(`[Nn]o such ACL (policy|role) with name "([^"]+)"|auth method with name "([^"]+)"|[Ii]nvalid templated (?:policy )?[Nn]ame: (\S+)`)
 
 // suggest adds the most similar name to the error of a server about a name that does not exist.
 func suggest(acl *api.ACL, err error) error {
@@ -125,7 +125,7 @@ func suggest(acl *api.ACL, err error) error {
 	if !errors.As(err, &refused) || strings.Contains(refused.Body, "did you mean") {
 		return err
 	}
-	match := unknownLink.FindStringSubmatch(refused.Body)
+	match := unknownLink().FindStringSubmatch(refused.Body)
 	if match == nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"time"
 
@@ -13,11 +12,12 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
 // usedBootstrap matches the text of a server that was bootstrapped before.
-var usedBootstrap = regexp.MustCompile(`ACL bootstrap no longer allowed \(reset index: (\d+)\)`)
+var usedBootstrap = lazyregexp.New(`ACL bootstrap no longer allowed \(reset index: (\d+)\)`)
 
 // resetFile is the name of the file that allows another bootstrap.
 const resetFile = "acl-bootstrap-reset"
@@ -75,7 +75,7 @@ If another server becomes the leader in between, repeat the first step there.`, 
 
 // withResetSteps adds the steps to the error of a cluster that was bootstrapped before.
 func withResetSteps(agent *api.Client, err error) error {
-	if used := usedBootstrap.FindStringSubmatch(err.Error()); used != nil {
+	if used := usedBootstrap().FindStringSubmatch(err.Error()); used != nil {
 		return fmt.Errorf("%w\n%s", err, resetSteps(used[1], findLeader(agent)))
 	}
 	return err

@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/messages/kvexport"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // parseExport returns the keys in the output of "consul kv export" or of GET /v1/kv/?recurse.
@@ -69,14 +69,14 @@ func containsEntry(value any) bool {
 }
 
 // messageStart matches the text before the first colon in the errors of this CLI, and of programs that often run or replace it.
-var messageStart = regexp.MustCompile(`(?i)^(error!?|warning|fatal|failed|permission denied|rpc error|unexpected response|the list|curl|ssh|sudo)( |$)`)
+var messageStart = lazyregexp.New(`(?i)^(error!?|warning|fatal|failed|permission denied|rpc error|unexpected response|the list|curl|ssh|sudo)( |$)`)
 
 // isMessage reports whether a document consists only of sentences with a colon, at least one of which begins like an error.
 func isMessage(document map[string]any) bool {
 	found := false
 	for name, value := range document {
 		text, isText := value.(string)
-		starts := messageStart.MatchString(name)
+		starts := messageStart().MatchString(name)
 		isSentence := strings.Contains(name, " ") || starts && strings.Contains(text, " ")
 		if !isText || !isSentence {
 			return false

@@ -6,9 +6,10 @@ import (
 	"encoding/json/jsontext"
 	"errors"
 	"fmt"
-	"regexp"
 
 	"go.yaml.in/yaml/v4"
+
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // Malformed JSON is often valid YAML with another meaning: [1 2] is a list of one string.
@@ -17,8 +18,8 @@ var (
 	errSeparator = errors.New("invalid JSON: a comma, colon, quote or value is missing")
 
 	// joinedValues matches unquoted YAML text that contains a quote, or that is several JSON values.
-	joinedValues = regexp.MustCompile(`"|':|^(true|false|null|-?\d[-+.\deE]*)([\s;]+(true|false|null|-?\d[-+.\deE]*|'.*|\w+:\S.*))+$`)
-	jsonObject   = regexp.MustCompile(`^\s*\{\s*"`)
+	joinedValues = lazyregexp.New(`"|':|^(true|false|null|-?\d[-+.\deE]*)([\s;]+(true|false|null|-?\d[-+.\deE]*|'.*|\w+:\S.*))+$`)
+	jsonObject   = lazyregexp.New(`^\s*\{\s*"`)
 )
 
 // resemblesJSON reports whether a document is an object in braces with a quoted name.
@@ -33,7 +34,7 @@ func resemblesJSON(root *yaml.Node) bool {
 
 // checkSeparators returns an error if YAML has joined several values, or has supplied a missing one.
 func checkSeparators(node *yaml.Node) error {
-	if node.Kind == yaml.ScalarNode && node.Style == 0 && (node.Value == "" || joinedValues.MatchString(node.Value)) {
+	if node.Kind == yaml.ScalarNode && node.Style == 0 && (node.Value == "" || joinedValues().MatchString(node.Value)) {
 		return fmt.Errorf("line %d: %w", node.Line, errSeparator)
 	}
 	for _, child := range node.Content {
@@ -48,7 +49,7 @@ func checkSeparators(node *yaml.Node) error {
 // the last of two equal names, or by replacing invalid UTF-8 or half of a surrogate pair.
 func checkJSON(data []byte) error {
 	if !json.Valid(data) {
-		if !jsonObject.Match(data) {
+		if !jsonObject().Match(data) {
 			return nil
 		}
 		syntax, _ := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage)))

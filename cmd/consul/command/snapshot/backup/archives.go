@@ -16,13 +16,14 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/command/snapshot"
 	"github.com/actor-consul/consul/messages/archive"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // archiveNames matches the archives of the snapshot agent, and the temporary files of archives that it has not finished.
 // The number is the ID: the time in nanoseconds since 1970. It comes first, so that names sort by time. One of the cluster's names follows.
 var (
-	archiveNames   = regexp.MustCompile(`^consul-([1-9][0-9]{18})-([\w-]+)\.snap(?:\.age)?$`)
-	unfinishedName = regexp.MustCompile(`^\.consul-([1-9][0-9]{18})[\w-]*\.snap(?:\.age)?\.[0-9]+\.unverified$`)
+	archiveNames   = lazyregexp.New(`^consul-([1-9][0-9]{18})-([\w-]+)\.snap(?:\.age)?$`)
+	unfinishedName = lazyregexp.New(`^\.consul-([1-9][0-9]{18})[\w-]*\.snap(?:\.age)?\.[0-9]+\.unverified$`)
 )
 
 // unfinishedAge is the age at which the temporary file of an archive counts as left behind.
@@ -51,10 +52,10 @@ func idOf(pattern *regexp.Regexp, name string) int64 {
 
 // ownID returns the ID in the name of one of the cluster's archives, or 0 for any other file.
 func ownID(name string, origin archive.Origin) int64 {
-	if found := archiveNames.FindStringSubmatch(name); found == nil || !slices.Contains(origin, found[2]) {
+	if found := archiveNames().FindStringSubmatch(name); found == nil || !slices.Contains(origin, found[2]) {
 		return 0
 	}
-	return idOf(archiveNames, name)
+	return idOf(archiveNames(), name)
 }
 
 // newestID returns the ID of the cluster's newest archive among the names, or 0 without one.
@@ -84,20 +85,20 @@ func expired(names []string, origin archive.Origin, retain int, now time.Time) [
 	for _, name := range names {
 		if ownID(name, origin) > 0 {
 			archives = append(archives, name)
-		} else if id := idOf(unfinishedName, name); id > 0 && now.Sub(time.Unix(0, id)) > unfinishedAge {
+		} else if id := idOf(unfinishedName(), name); id > 0 && now.Sub(time.Unix(0, id)) > unfinishedAge {
 			remove = append(remove, name)
 		}
 	}
 	if retain == 0 || len(archives) <= retain {
 		return remove
 	}
-	slices.SortFunc(archives, func(a, b string) int { return cmp.Compare(idOf(archiveNames, a), idOf(archiveNames, b)) })
+	slices.SortFunc(archives, func(a, b string) int { return cmp.Compare(idOf(archiveNames(), a), idOf(archiveNames(), b)) })
 	return append(remove, archives[:len(archives)-retain]...)
 }
 
 // newestAmong implements snapshotStore.newest for a list of names.
 func newestAmong(ctx context.Context, names []string, origin originFunc) (time.Time, error) {
-	if !slices.ContainsFunc(names, archiveNames.MatchString) {
+	if !slices.ContainsFunc(names, archiveNames().MatchString) {
 		return time.Time{}, nil
 	}
 	own, err := origin(ctx)
