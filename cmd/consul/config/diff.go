@@ -41,7 +41,7 @@ func (c Change) String() string {
 // Diff compares two configurations. It returns the changed keys in the order of the table, and the number of unchanged
 // keys. For supported keys it compares the resolved values, so that a template with a new result is a change, too.
 func Diff(older, newer *Runtime) (changes []Change, unchanged int) {
-	before, after := older.public(), newer.public()
+	before, after := older.publicSettings(), newer.publicSettings()
 	for i := range table {
 		k := &table[i]
 		from, to := older.resolved(k), newer.resolved(k)
@@ -52,6 +52,15 @@ func Diff(older, newer *Runtime) (changes []Change, unchanged int) {
 		changes = append(changes, Change{Key: k.Path, Effect: newer.effect(k, from), From: display(k, before.resolved(k)), To: display(k, after.resolved(k))})
 	}
 	return changes, unchanged
+}
+
+// publicSettings is public with blank definitions of services and checks, which display only counts.
+func (r *Runtime) publicSettings() *Runtime {
+	bare := *r
+	bare.Services, bare.Checks = nil, nil
+	p := bare.public()
+	p.Services, p.Checks = make([]Service, len(r.Services)), make([]Check, len(r.Checks))
+	return p
 }
 
 // effect returns the effect of a key that had another value before.

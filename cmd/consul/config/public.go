@@ -39,6 +39,8 @@ func (r *Runtime) public() *Runtime {
 // publicSetting returns the value of a key as it was set, without secrets. It matters for keys without a field in Runtime.
 func publicSetting(s setting) any {
 	switch v := s.value.(type) {
+	case []Service, []Check: // these have a field, and can be large
+		return nil
 	case string:
 		if s.key.Kind == Secret {
 			return secret.Hide(secret.Text(v)).Reveal()

@@ -21,6 +21,10 @@ func (m *merger) addServiceDirs(flags *FlagValues) (map[string]settings, error) 
 	if configured == nil {
 		configured, _ = m.all["service_dirs"].value.([]string)
 	}
+	taken := map[[2]string]usedID{} // by usedID.folded
+	for _, u := range slices.Concat(m.all["services"].ids, m.all["checks"].ids) {
+		taken[u.folded()] = u
+	}
 	for _, dir := range slices.Concat(flags.ServiceDirs, configured) {
 		entries, err := os.ReadDir(dir)
 		if err != nil {
@@ -31,7 +35,7 @@ func (m *merger) addServiceDirs(flags *FlagValues) (map[string]settings, error) 
 			if info, err := os.Stat(path); formatOf(path) == "" || err == nil && !info.Mode().IsRegular() {
 				continue
 			}
-			s, problems := m.serviceFile(path)
+			s, problems := m.serviceFile(path, taken)
 			if problems != nil {
 				s, m.skipped = flags.services[path], append(m.skipped, path)
 				m.leaveOut(problems, len(s) > 0)
@@ -41,6 +45,7 @@ func (m *merger) addServiceDirs(flags *FlagValues) (map[string]settings, error) 
 			}
 			used[path] = s
 			for _, u := range s["services"].ids {
+				taken[u.folded()] = u
 				if u.what == "service" {
 					own[u.id] = u.at
 				}
@@ -57,7 +62,7 @@ func (m *merger) addServiceDirs(flags *FlagValues) (map[string]settings, error) 
 }
 
 // serviceFile reads a file of -service-dir. The problems are reasons to leave it out.
-func (m *merger) serviceFile(path string) (settings, Problems) {
+func (m *merger) serviceFile(path string, taken map[[2]string]usedID) (settings, Problems) {
 	data, err := file{path: path}.read(nil)
 	if err != nil {
 		return nil, Problems{{Source: path, Text: fmt.Sprintf("it cannot be read: %v", errors.Unwrap(err))}}
@@ -76,8 +81,13 @@ func (m *merger) serviceFile(path string) (settings, Problems) {
 		warnings = append(warnings, Warning{Source: path, Text: "the file is empty; delete it or add a comment if that is intended"})
 	}
 	isOn := func(key string) bool { on, _ := m.all[key].value.(bool); return on }
-	ids := slices.Concat(m.all["services"].ids, m.all["checks"].ids, s["services"].ids)
-	problems = idProblems(ids, isOn("server"), isOn("enable_script_checks") || isOn("enable_local_script_checks"))
+	var rivals []usedID
+	for _, u := range s["services"].ids {
+		if other, ok := taken[u.folded()]; ok {
+			rivals = append(rivals, other)
+		}
+	}
+	problems = idProblems(append(rivals, s["services"].ids...), isOn("server"), isOn("enable_script_checks") || isOn("enable_local_script_checks"))
 	if problems = slices.DeleteFunc(problems, func(p Problem) bool { return p.Source != path }); len(problems) > 0 {
 		return nil, problems
 	}

@@ -75,6 +75,10 @@ func listDir(dir, format string) ([]string, error) {
 	var names []string
 	for _, e := range entries {
 		path := filepath.Join(dir, e.Name())
+		if e.Type().IsRegular() {
+			names = append(names, path)
+			continue
+		}
 		info, err := os.Stat(path)
 		if errors.Is(err, os.ErrNotExist) && cmp.Or(format, formatOf(path)) == "" {
 			continue // a temporary file that has just been renamed
