@@ -141,13 +141,11 @@ func (c *execCommand) spec(operands []string) (*execSpec, error) {
 
 // NewSession creates the session of the job. In another datacenter it belongs to a server, because the agent has no node there.
 func (c *execCommand) newSession(ctx context.Context, agent *api.Client) (id string, end func(), err error) {
-	self, err := agent.Agent().Self()
+	self, err := cli.ReadAgentConfig(agent)
 	if err != nil {
 		return "", nil, err
 	}
-	name, _ := self["Config"]["NodeName"].(string)
-	datacenter, _ := self["Config"]["Datacenter"].(string)
-	if c.HTTP.Datacenter == "" || c.HTTP.Datacenter == datacenter {
+	if c.HTTP.Datacenter == "" || c.HTTP.Datacenter == self.Datacenter {
 		return cli.NewSession(ctx, agent, "Remote Exec", api.SessionBehaviorDelete)
 	}
 	servers, _, err := agent.Health().Service("consul", "", true, c.Query().WithContext(ctx))
@@ -158,7 +156,7 @@ func (c *execCommand) newSession(ctx context.Context, agent *api.Client) (id str
 		return "", nil, fmt.Errorf("datacenter %s has no healthy server", c.HTTP.Datacenter)
 	}
 	return cli.KeepSession(ctx, agent, agent.Session().CreateNoChecks, &api.SessionEntry{
-		Name: fmt.Sprintf("Remote Exec via %s@%s", name, datacenter), Node: servers[0].Node.Node, Behavior: api.SessionBehaviorDelete,
+		Name: fmt.Sprintf("Remote Exec via %s@%s", self.NodeName, self.Datacenter), Node: servers[0].Node.Node, Behavior: api.SessionBehaviorDelete,
 	})
 }
 

@@ -96,7 +96,7 @@ func (c *lockCommand) Run(args []string) int {
 	if c.session == "" {
 		c.session = fmt.Sprintf("Consul lock for '%s' at '%s'", strings.Join(command, " "), prefix)
 	}
-	if _, err := agent.Agent().NodeName(); err != nil {
+	if _, err := cli.ReadAgentConfig(agent); err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
 	if c.holders > 1 {

@@ -76,7 +76,7 @@ func (c *maintCommand) Run(args []string) int {
 	case c.disable:
 		return c.report(agent.DisableNodeMaintenance(), "Node", "disabled")
 	default:
-		return c.show(agent)
+		return c.show(client)
 	}
 }
 
@@ -94,12 +94,12 @@ func (c *maintCommand) report(err error, what, state string) int {
 }
 
 // show prints the node and the services that are under maintenance.
-func (c *maintCommand) show(agent *api.Agent) int {
-	name, err := agent.NodeName()
+func (c *maintCommand) show(client *api.Client) int {
+	self, err := cli.ReadAgentConfig(client)
 	if err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
-	checks, err := agent.Checks()
+	checks, err := client.Agent().Checks()
 	if err != nil {
 		return c.RequestFailed("getting checks", err)
 	}
@@ -107,7 +107,7 @@ func (c *maintCommand) show(agent *api.Agent) int {
 		check := checks[id]
 		switch {
 		case check.CheckID == nodeMaintenance:
-			c.UI.Output("Node:\n  Name:   " + cli.Printable(name) + "\n  Reason: " + cli.Printable(check.Notes) + "\n")
+			c.UI.Output("Node:\n  Name:   " + cli.Printable(self.NodeName) + "\n  Reason: " + cli.Printable(check.Notes) + "\n")
 		case strings.HasPrefix(check.CheckID, serviceMaintenance):
 			c.UI.Output("Service:\n  ID:     " + cli.Printable(check.ServiceID) + "\n  Reason: " + cli.Printable(check.Notes) + "\n")
 		}

@@ -37,7 +37,7 @@ func (c *servicesDeregisterCommand) owner(agent *api.Client) (deregister func(id
 	if i < 0 || serf.MemberStatus(members[i].Status) != serf.StatusAlive {
 		return func(id string) error { return c.deregisterInCatalog(agent, id) }, nil
 	}
-	if name, err := agent.Agent().NodeName(); err != nil || identity.Equal(name, c.node) {
+	if self, err := cli.ReadAgentConfig(agent); err != nil || identity.Equal(self.NodeName, c.node) {
 		return agent.Agent().ServiceDeregister, err
 	}
 	if deregister, err := c.remoteOwner(members[i]); err == nil {
@@ -67,8 +67,8 @@ func (c *servicesDeregisterCommand) remoteOwner(m *api.AgentMember) (func(id str
 	if err != nil {
 		return nil, err
 	}
-	if name, err := remote.Agent().NodeName(); err != nil || !identity.Equal(name, m.Name) {
-		return nil, cmp.Or(err, fmt.Errorf("the agent at that address belongs to node %s", name))
+	if self, err := cli.ReadAgentConfig(remote); err != nil || !identity.Equal(self.NodeName, m.Name) {
+		return nil, cmp.Or(err, fmt.Errorf("the agent at that address belongs to node %s", self.NodeName))
 	}
 	return remote.Agent().ServiceDeregister, nil
 }

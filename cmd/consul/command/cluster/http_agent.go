@@ -283,12 +283,12 @@ func (a httpAgent) Reload() (*agentrpc.ReloadResponse, error) {
 
 // Stats implements agentClient.
 func (a httpAgent) Stats() (map[string]map[string]string, error) {
-	self, err := a.Agent().Self()
-	if err != nil {
+	var self struct{ Stats map[string]any }
+	if _, err := a.Raw().Query("/v1/agent/self", &self, nil); err != nil {
 		return nil, err
 	}
 	stats := map[string]map[string]string{}
-	for group, entry := range self["Stats"] {
+	for group, entry := range self.Stats {
 		values, _ := entry.(map[string]any)
 		stats[group] = make(map[string]string, len(values))
 		for key, value := range values {

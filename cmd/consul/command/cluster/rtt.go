@@ -86,14 +86,13 @@ func (c *rttCommand) Run(args []string) int {
 
 // ownNode returns the name of the agent's node, and with -wan the datacenter after it.
 func (c *rttCommand) ownNode(agent *api.Client) (string, error) {
-	self, err := agent.Agent().Self()
+	self, err := cli.ReadAgentConfig(agent)
 	if err != nil {
 		return "", err
 	}
-	name, _ := self["Config"]["NodeName"].(string)
+	name := self.NodeName
 	if c.wan {
-		dc, _ := self["Config"]["Datacenter"].(string)
-		name += "." + dc
+		name += "." + self.Datacenter
 	}
 	return name, nil
 }

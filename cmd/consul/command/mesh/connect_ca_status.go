@@ -53,7 +53,7 @@ func (c *caStatusCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
-	self, err := agent.Agent().Self()
+	self, err := cli.ReadAgentConfig(agent)
 	if err != nil {
 		return c.RequestFailed("querying the agent", err)
 	}
@@ -61,7 +61,7 @@ func (c *caStatusCommand) Run(args []string) int {
 	if err != nil {
 		return c.RequestFailed("listing the datacenters", err)
 	}
-	primary, _ := self["Config"]["PrimaryDatacenter"].(string)
+	primary := self.PrimaryDatacenter
 	slices.Sort(names)
 	names = slices.Insert(slices.DeleteFunc(names, func(name string) bool { return name == primary }), 0, primary)
 	all := make([]datacenterRoots, len(names))

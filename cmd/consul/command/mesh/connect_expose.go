@@ -88,8 +88,8 @@ func (c *connectExposeCommand) Run(args []string) int {
 // retryFromPrimary applies the change to the primary datacenter's entry. A secondary forwards the write there, but its replica of the
 // entry has a different index.
 func (c *connectExposeCommand) retryFromPrimary(agent *api.Client) (done bool, err error) {
-	self, _ := agent.Agent().Self() // without agent:read, the conflict is reported
-	primary, _ := self["Config"]["PrimaryDatacenter"].(string)
+	self, _ := cli.ReadAgentConfig(agent) // without agent:read, the conflict is reported
+	primary := self.PrimaryDatacenter
 	if primary == "" {
 		return false, nil
 	}

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-viper/mapstructure/v2"
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/util/textfile"
@@ -110,15 +109,11 @@ func guessGRPC(host string, useTLS bool) string {
 
 // discoverGRPC queries the agent at host for its gRPC address. It prefers the TLS port if preferTLS is set.
 func discoverGRPC(agent *api.Client, host string, preferTLS bool) (string, error) {
-	self, err := agent.Agent().Self()
-	if err != nil {
-		return "", fmt.Errorf("Error looking up xDS port: %w", err)
-	}
 	var has struct {
 		XDS         struct{ Ports struct{ Plaintext, TLS int } }
 		DebugConfig struct{ GRPCAddrs, GRPCTLSAddrs []string }
 	}
-	if err := mapstructure.WeakDecode(self, &has); err != nil {
+	if _, err := agent.Raw().Query("/v1/agent/self", &has, nil); err != nil {
 		return "", fmt.Errorf("Error looking up xDS port: %w", err)
 	}
 	switch p := has.XDS.Ports; {

@@ -193,8 +193,8 @@ func newIntentionStore(agent *api.Client, flags *cli.HTTPFlags, federated bool) 
 	if !federated {
 		return s, nil
 	}
-	self, err := agent.Agent().Self()
-	s.primary, _ = self["Config"]["PrimaryDatacenter"].(string)
+	self, err := cli.ReadAgentConfig(agent)
+	s.primary = self.PrimaryDatacenter
 	return s, err
 }
 

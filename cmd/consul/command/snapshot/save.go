@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -161,15 +162,11 @@ func (c *snapshotSaveCommand) fileName(agent *api.Client, path string, parts []s
 	if len(parts) == 0 {
 		return path, nil
 	}
-	self, err := agent.Agent().Self()
+	self, err := cli.ReadAgentConfig(agent)
 	if err != nil {
 		return "", err
 	}
-	values := map[string]string{"dc": c.HTTP.Datacenter}
-	if values["dc"] == "" {
-		values["dc"], _ = self["Config"]["Datacenter"].(string)
-	}
-	values["version"], _ = self["Config"]["Version"].(string)
+	values := map[string]string{"dc": cmp.Or(c.HTTP.Datacenter, self.Datacenter), "version": self.Version}
 	ext := filepath.Ext(path)
 	if ext == EncryptedExtension && c.recipients.IsSet() {
 		ext = filepath.Ext(strings.TrimSuffix(path, ext)) + ext
