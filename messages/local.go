@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/actor-consul/consul/messages/ordered"
 	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
@@ -207,22 +208,23 @@ type AliasReader struct {
 // LocalView holds what is registered at this agent, at one moment. An entry that has
 // not changed is the same pointer in the next view.
 type LocalView struct {
-	Services map[string]*wire.NodeService // by ID
-	Checks   map[string]*wire.HealthCheck // by ID
-	Runs     map[string]*wire.CheckType   // by check ID; only checks that this agent runs
-	Expires  map[string]time.Time         // by check ID; when the result expires, for TTL checks
-	ChecksOf map[string][]string          // by service ID, or "" for the node: the IDs of its checks, sorted
+	Services  ordered.Map[*wire.NodeService] // by ID
+	Instances ordered.Index                  // by service name: the IDs of its instances
+	Checks    ordered.Map[*wire.HealthCheck] // by ID
+	Runs      ordered.Map[*wire.CheckType]   // by check ID; only checks that this agent runs
+	Expires   ordered.Map[time.Time]         // by check ID; when the result expires, for TTL checks
+	ChecksOf  ordered.Index                  // by service ID, or "" for the node: the IDs of its checks
 	// Exposed has the checks that the agent makes through the proxy of their service, by service ID.
-	Exposed map[string][]*wire.CheckType
-	Tokens  map[string]string `secret:"text"` // by service ID: the secret that the service was registered with, if any
+	Exposed ordered.Map[[]*wire.CheckType]
+	Tokens  ordered.Map[string] `secret:"text"` // by service ID: the secret that the service was registered with, if any
 
-	AliasReaders map[string]AliasReader // by check ID; only alias checks
+	AliasReaders ordered.Map[AliasReader] // by check ID; only alias checks
 
 	// Central is what config entries add to the registrations of proxies and gateways, by service ID.
-	Central map[string]*wire.ServiceConfigResponse
+	Central ordered.Map[*wire.ServiceConfigResponse]
 
 	// Claims holds the services' claims to ports and sockets, oldest first, by portclaim.Use.Key. It is empty until a proxy is registered.
-	Claims map[string][]portclaim.Claim
+	Claims ordered.Map[[]portclaim.Claim]
 
 	// RefusedServices and RefusedChecks say why the ACLs keep services and checks out of the catalog, by
 	// ID. The checks of a refused service are not in the catalog either.
@@ -237,7 +239,7 @@ type LocalView struct {
 
 // Service returns a service with what config entries add to its registration, or nil.
 func (v *LocalView) Service(id string) *wire.NodeService {
-	registered, config := v.Services[id], v.Central[id]
+	registered, config := v.Services.Get(id), v.Central.Get(id)
 	if registered == nil || config == nil {
 		return registered
 	}
@@ -261,13 +263,13 @@ func (v *LocalView) Stats() map[string]string {
 		v = &LocalView{}
 	}
 	types := map[string]int{}
-	for _, c := range v.Checks {
+	for _, c := range v.Checks.All() {
 		types[c.Type]++
 	}
 	return map[string]string{
 		"check_monitors": strconv.Itoa(types["script"]),
 		"check_ttls":     strconv.Itoa(types["ttl"]),
-		"checks":         strconv.Itoa(len(v.Checks)),
-		"services":       strconv.Itoa(len(v.Services)),
+		"checks":         strconv.Itoa(v.Checks.Len()),
+		"services":       strconv.Itoa(v.Services.Len()),
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/actor-consul/consul/messages/ordered/orderedtest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -18,7 +19,7 @@ func TestLocalViewStats(t *testing.T) {
 		"nil":   {nil, map[string]string{"check_monitors": "0", "check_ttls": "0", "checks": "0", "services": "0"}},
 		"empty": {&LocalView{}, map[string]string{"check_monitors": "0", "check_ttls": "0", "checks": "0", "services": "0"}},
 		"some": {
-			&LocalView{Checks: checks, Services: map[string]*wire.NodeService{"w": {}}},
+			&LocalView{Checks: orderedtest.Of(checks), Services: orderedtest.Of(map[string]*wire.NodeService{"w": {}})},
 			map[string]string{"check_monitors": "1", "check_ttls": "2", "checks": "5", "services": "1"},
 		},
 	}

@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"encoding/json"
 	"time"
 
 	"github.com/actor-consul/consul/messages/wire"
@@ -17,7 +18,7 @@ type HTTPConfig struct {
 
 	// What /v1/agent/self shows: the metadata of the node, and the configuration in force without secrets.
 	NodeMeta    map[string]string
-	DebugConfig map[string]any
+	DebugConfig func() (json.RawMessage, error) `json:"-"` // encodes it only once; optional
 }
 
 // MetricsProxy says where web interfaces get metrics through the agent.

@@ -203,7 +203,7 @@ func (a *healthActor) Receive(ctx actor.Context) {
 	case *messages.CheckStatusChanged:
 		view := a.view()
 		a.criticalSince.update(view, msg.ID, time.Now())
-		if c := view.Checks[msg.ID]; c != nil {
+		if c := view.Checks.Get(msg.ID); c != nil {
 			a.reevaluateAliases(ctx, c.ServiceID)
 		}
 	case *messages.ReportCheck:
@@ -287,7 +287,7 @@ func (a *healthActor) reevaluateAliases(ctx actor.Context, services ...string) {
 		}
 		for _, h := range a.localAliases[due[0]] {
 			ctx.Request(h.pid, &reevaluate{})
-			if own := view.Checks[h.id]; own != nil {
+			if own := view.Checks.Get(h.id); own != nil {
 				due = append(due, own.ServiceID)
 			}
 		}
@@ -297,16 +297,16 @@ func (a *healthActor) reevaluateAliases(ctx actor.Context, services ...string) {
 // reportCheck forwards the report of a service to the runner of its TTL check.
 func (a *healthActor) reportCheck(ctx actor.Context, msg *messages.ReportCheck) {
 	view := a.view()
-	run := view.Runs[msg.ID]
+	run := view.Runs.Get(msg.ID)
 	switch {
-	case view.Checks[msg.ID] == nil:
+	case view.Checks.Get(msg.ID) == nil:
 		msg.Refuse(fmt.Errorf("%w %q. Ensure that the check ID is passed, not the check name.", messages.ErrUnknownCheck, msg.ID)) // Consul's text
 		return
 	case run == nil || run.TTL <= 0:
 		msg.Refuse(fmt.Errorf("CheckID %q %w", msg.ID, messages.ErrNoTTL))
 		return
 	}
-	if err := msg.Authorizer.WriteCheck(view.Checks[msg.ID]); err != nil { // before the runner restarts the TTL
+	if err := msg.Authorizer.WriteCheck(view.Checks.Get(msg.ID)); err != nil { // before the runner restarts the TTL
 		msg.Refuse(err)
 		return
 	}
@@ -328,7 +328,7 @@ func (a *healthActor) deregisterOverdue(ctx actor.Context) {
 	for _, r := range overdueServices(view, a.criticalSince, time.Now()) {
 		a.log.Info("deregistering a service that has been critical for longer than its check allows",
 			zap.String("service", r.service), zap.String("check", r.check), zap.Duration("timeout", r.after),
-			logfield.ServiceName(view.Checks[r.check].ServiceName))
+			logfield.ServiceName(view.Checks.Get(r.check).ServiceName))
 		go deregister(a.cfg.Local, r.service, r.check, a.log)
 	}
 	mailbox.After(ctx, deregisterInterval, &deregisterDue{})

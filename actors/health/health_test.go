@@ -177,7 +177,7 @@ func TestProbePanics(t *testing.T) {
 		s.setProbe("a", func(context.Context) result { panic("boom") })
 		s.register(withInterval("a", time.Second), withInterval("b", time.Second))
 		s.advanceTo(5 * time.Second)
-		c := s.view.Load().Checks["a"]
+		c := s.view.Load().Checks.Get("a")
 		if c.Status != "critical" || c.Output != "The check failed with an internal error: boom" {
 			t.Errorf("the check is %s %q", c.Status, c.Output)
 		}
@@ -200,7 +200,7 @@ func TestRunnerFails(t *testing.T) {
 		}
 		s.failRunner("a", (*probeDone)(nil))
 		synctest.Wait()
-		if c := s.view.Load().Checks["a"]; c.Status != "critical" || !strings.Contains(c.Output, "failed with an internal error") {
+		if c := s.view.Load().Checks.Get("a"); c.Status != "critical" || !strings.Contains(c.Output, "failed with an internal error") {
 			t.Errorf("the check is %s %q", c.Status, c.Output)
 		}
 		s.advanceTo(5 * time.Second)
@@ -310,8 +310,8 @@ func TestTTLResumes(t *testing.T) {
 				s.register(withTTL("b", time.Minute, "passing"))
 				s.change(func(v *messages.LocalView) {
 					withTTL("a", 10*time.Second, "passing").apply(v)
-					v.Checks["a"].Output = "ok"
-					v.Expires["a"] = time.Now().Add(tt.left)
+					v.Checks.Get("a").Output = "ok"
+					v.Expires.Set("a", time.Now().Add(tt.left))
 				})
 				s.health.Tell((*messages.ReportCheck)(nil)) // makes the actor panic and restart
 				s.advanceTo(30 * time.Second)
@@ -328,18 +328,18 @@ func TestTTLResendsDeadline(t *testing.T) {
 		s := newStage(t)
 		s.register(withTTL("a", 10*time.Second, "passing"))
 		s.advanceTo(4 * time.Second)
-		s.change(func(v *messages.LocalView) { delete(v.Expires, "a") })
+		s.change(func(v *messages.LocalView) { v.Expires.Delete("a") })
 		s.health.Tell(&messages.ChecksChanged{LocalRestarted: true})
 		s.want(t, "before the deadline")
-		if left := s.view.Load().Expires["a"].Sub(s.startedAt); left != 10*time.Second {
+		if left := s.view.Load().Expires.Get("a").Sub(s.startedAt); left != 10*time.Second {
 			t.Errorf("the deadline is after %v, want the same as before", left)
 		}
 		s.advanceTo(11 * time.Second)
 		s.want(t, "at the deadline", "10s a=critical TTL expired")
 		s.change(func(v *messages.LocalView) {
-			c := *v.Checks["a"]
+			c := *v.Checks.Get("a")
 			c.Status, c.Output = wire.HealthPassing, ""
-			v.Checks["a"] = &c
+			v.Checks.Set("a", &c)
 		})
 		s.health.Tell(&messages.ChecksChanged{LocalRestarted: true})
 		s.want(t, "after local has lost the expiry", "11s a=critical TTL expired")
@@ -420,9 +420,9 @@ func TestAliasOfAService(t *testing.T) {
 		}
 		s.change(func(v *messages.LocalView) {
 			withTTL("a", 0, "").apply(v)
-			delete(v.Services, "web")
-			delete(v.Checks, "a")
-			delete(v.Runs, "a")
+			v.Services.Delete("web")
+			v.Checks.Delete("a")
+			v.Runs.Delete("a")
 		})
 		s.health.Tell(&messages.ChecksChanged{})
 		s.want(t, "after the service was deregistered", "0s alias=critical Service web could not be found on node")
@@ -456,7 +456,7 @@ func TestAliasesRecover(t *testing.T) {
 				s.takeMessages()
 				s.advanceTo(5 * time.Minute)
 				for _, a := range aliases {
-					if got := s.view.Load().Checks[a.id]; got.Status != "critical" || got.Output != `Aliased check "a" failing: ` {
+					if got := s.view.Load().Checks.Get(a.id); got.Status != "critical" || got.Output != `Aliased check "a" failing: ` {
 						t.Errorf("%s is %s: %q", a.id, got.Status, got.Output)
 					}
 				}

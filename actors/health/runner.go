@@ -40,7 +40,7 @@ func (r *runner) setTimer(ctx actor.Context, wait time.Duration) {
 
 // logger also adds the check's service, which a registration can change while the runner continues.
 func (r *runner) logger() *zap.Logger {
-	check := viewOf(r.cfg).Checks[r.id]
+	check := viewOf(r.cfg).Checks.Get(r.id)
 	if check == nil {
 		return r.log
 	}
@@ -71,7 +71,7 @@ func (r *runner) report(res result) {
 
 // current returns the result that local has.
 func (r *runner) current() result {
-	check := viewOf(r.cfg).Checks[r.id]
+	check := viewOf(r.cfg).Checks.Get(r.id)
 	if check == nil {
 		return result{}
 	}

@@ -97,7 +97,7 @@ func (a *aliasActor) watchNode(ctx actor.Context) {
 // reader returns whose permissions are used to read the other node. The check repeats that node's check output, so a check
 // that a client has registered must not see more than the client does.
 func (a *aliasActor) reader() acl.Caller {
-	r := viewOf(a.cfg).AliasReaders[a.id]
+	r := viewOf(a.cfg).AliasReaders.Get(a.id)
 	if r.Agent {
 		return acl.Agent(Name)
 	}

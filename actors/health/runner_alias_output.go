@@ -28,8 +28,8 @@ type grantResolved struct {
 // readable returns the check, or a copy without name and output unless the alias's token is known to have read access to it.
 func (a *aliasActor) readable(ctx actor.Context, c *wire.HealthCheck) *wire.HealthCheck {
 	view := viewOf(a.cfg)
-	own := view.Checks[a.id]
-	if a.cfg.Allows == nil || c.Status == wire.HealthPassing || view.AliasReaders[a.id].Agent || own != nil && own.ServiceName == c.ServiceName {
+	own := view.Checks.Get(a.id)
+	if a.cfg.Allows == nil || c.Status == wire.HealthPassing || view.AliasReaders.Get(a.id).Agent || own != nil && own.ServiceName == c.ServiceName {
 		return c
 	}
 	g := grant{a.reader(), acl.ServiceRead(c.ServiceName)}

@@ -22,9 +22,9 @@ func TestAliasHidesUnreadableOutput(t *testing.T) {
 		s.register(registration{id: "alias", service: "other", run: &wire.CheckType{AliasService: "web"}})
 		s.register(withTTL("a", time.Hour, "passing"))
 		s.change(func(v *messages.LocalView) {
-			named := *v.Checks["a"]
+			named := *v.Checks.Get("a")
 			named.ServiceName = "web"
-			v.Checks["a"] = &named
+			v.Checks.Set("a", &named)
 		})
 		if err := s.report(t, "a", "warning", "private"); err != nil {
 			t.Fatal(err)
@@ -32,7 +32,7 @@ func TestAliasHidesUnreadableOutput(t *testing.T) {
 		for minute, readable := range []bool{false, true, false} {
 			granted.Store(readable)
 			s.advanceTo(time.Duration(minute+1) * 2 * time.Minute)
-			if got := s.view.Load().Checks["alias"]; got.Status != "warning" || strings.Contains(got.Output, "private") != readable {
+			if got := s.view.Load().Checks.Get("alias"); got.Status != "warning" || strings.Contains(got.Output, "private") != readable {
 				t.Errorf("read access: %v, but the alias is %s: %q", readable, got.Status, got.Output)
 			}
 		}

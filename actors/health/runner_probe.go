@@ -95,7 +95,7 @@ func (a *probeActor) nextDelay() time.Duration {
 	if delay == a.schedule.interval && delay%time.Second != 0 { // rounding would change the interval
 		return delay
 	}
-	if len(viewOf(a.cfg).Checks) <= maxBatch*int(delay/time.Second) {
+	if viewOf(a.cfg).Checks.Len() <= maxBatch*int(delay/time.Second) {
 		return tick.Align(delay)
 	}
 	return delay

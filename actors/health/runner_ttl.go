@@ -46,7 +46,7 @@ func (a *ttlActor) Receive(ctx actor.Context) {
 // resume continues with the deadline that local has, if there is one.
 func (a *ttlActor) resume(ctx actor.Context) {
 	now := time.Now()
-	expires := viewOf(a.cfg).Expires[a.id]
+	expires := viewOf(a.cfg).Expires.Get(a.id)
 	if expires.IsZero() {
 		a.restartDeadline(ctx)
 		return
@@ -72,7 +72,7 @@ func (a *ttlActor) resendDeadline() {
 	switch expired := !a.timer.Pending(); {
 	case expired && a.current().status != wire.HealthCritical:
 		a.expire()
-	case !expired && !viewOf(a.cfg).Expires[a.id].Equal(a.deadline):
+	case !expired && !viewOf(a.cfg).Expires.Get(a.id).Equal(a.deadline):
 		a.sendResult(result{}, &messages.ReportCheck{})
 	}
 }

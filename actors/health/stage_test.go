@@ -3,7 +3,6 @@ package health
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +19,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ordered"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -123,7 +123,7 @@ func (s *stage) local(ctx actor.Context) bool {
 }
 
 func (s *stage) set(msg *messages.SetCheckStatus) {
-	before := s.view.Load().Checks[msg.ID]
+	before := s.view.Load().Checks.Get(msg.ID)
 	if before == nil {
 		msg.Refuse(messages.ErrUnknownCheck)
 		return
@@ -134,9 +134,9 @@ func (s *stage) set(msg *messages.SetCheckStatus) {
 			c.Status, c.Output = msg.Status, msg.Output
 			s.record("%s=%s %s", msg.ID, msg.Status, msg.Output)
 		}
-		v.Checks[msg.ID] = &c
+		v.Checks.Set(msg.ID, &c)
 		if !msg.Expires.IsZero() {
-			v.Expires[msg.ID] = msg.Expires
+			v.Expires.Set(msg.ID, msg.Expires)
 		}
 	})
 	msg.Answer(messages.Unit{})
@@ -147,10 +147,7 @@ func (s *stage) set(msg *messages.SetCheckStatus) {
 
 // change publishes a copy of the view after do has changed it.
 func (s *stage) change(do func(*messages.LocalView)) {
-	old := s.view.Load()
-	v := &messages.LocalView{
-		Services: copied(old.Services), Checks: copied(old.Checks), Runs: copied(old.Runs), Expires: copied(old.Expires),
-	}
+	v := new(*s.view.Load())
 	do(v)
 	indexChecks(v)
 	s.view.Publish(v)
@@ -158,17 +155,10 @@ func (s *stage) change(do func(*messages.LocalView)) {
 
 // indexChecks fills in ChecksOf.
 func indexChecks(v *messages.LocalView) {
-	v.ChecksOf = map[string][]string{}
-	for _, id := range slices.Sorted(maps.Keys(v.Checks)) {
-		v.ChecksOf[v.Checks[id].ServiceID] = append(v.ChecksOf[v.Checks[id].ServiceID], id)
+	v.ChecksOf = ordered.Index{}
+	for id, c := range v.Checks.All() {
+		v.ChecksOf.Add(c.ServiceID, id)
 	}
-}
-
-func copied[V any](m map[string]V) map[string]V {
-	if m == nil {
-		return map[string]V{}
-	}
-	return maps.Clone(m)
 }
 
 func (s *stage) record(format string, args ...any) {
@@ -221,7 +211,7 @@ func (s *stage) advanceTo(after time.Duration) {
 func (s *stage) register(all ...registration) {
 	changed := new(messages.RegistrationsChanged)
 	for _, r := range all {
-		if before := s.view.Load().Checks[r.id]; before != nil {
+		if before := s.view.Load().Checks.Get(r.id); before != nil {
 			changed.Services = append(changed.Services, before.ServiceID)
 		}
 		if r.run != nil {
@@ -250,7 +240,7 @@ func (s *stage) report(t *testing.T, id, status, output string) error {
 	}
 }
 
-func (s *stage) status(id string) string { return s.view.Load().Checks[id].Status }
+func (s *stage) status(id string) string { return s.view.Load().Checks.Get(id).Status }
 
 // A registration is a check to register, with its service and its first status.
 type registration struct {
@@ -261,22 +251,22 @@ type registration struct {
 
 func (r registration) apply(v *messages.LocalView) {
 	if r.run == nil {
-		delete(v.Checks, r.id)
-		delete(v.Runs, r.id)
-		delete(v.Expires, r.id)
+		v.Checks.Delete(r.id)
+		v.Runs.Delete(r.id)
+		v.Expires.Delete(r.id)
 		return
 	}
-	v.Runs[r.id] = r.run
-	if v.Checks[r.id] != nil {
+	v.Runs.Set(r.id, r.run)
+	if v.Checks.Get(r.id) != nil {
 		return // a check that is registered again keeps its result
 	}
 	c := &wire.HealthCheck{Node: "n1", CheckID: r.id, Name: r.id, ServiceID: r.service, Status: wire.HealthCritical, Type: r.run.Type()}
 	if r.status != "" {
 		c.Status = r.status
 	}
-	v.Checks[r.id] = c
+	v.Checks.Set(r.id, c)
 	if r.service != "" {
-		v.Services[r.service] = &wire.NodeService{ID: r.service}
+		v.Services.Set(r.service, &wire.NodeService{ID: r.service})
 	}
 }
 

@@ -137,7 +137,7 @@ type criticalTimes map[string]time.Time
 
 // update notes whether a check is critical at the time at.
 func (c criticalTimes) update(view *messages.LocalView, id string, at time.Time) {
-	check := view.Checks[id]
+	check := view.Checks.Get(id)
 	if check == nil || check.Status != wire.HealthCritical {
 		delete(c, id)
 	} else if _, known := c[id]; !known {
@@ -156,7 +156,7 @@ type overdueService struct {
 func overdueServices(view *messages.LocalView, since criticalTimes, now time.Time) (all []overdueService) {
 	listed := map[string]bool{}
 	for _, id := range slices.Sorted(maps.Keys(since)) {
-		run, check := view.Runs[id], view.Checks[id]
+		run, check := view.Runs.Get(id), view.Checks.Get(id)
 		if run == nil || check == nil || check.ServiceID == "" || run.DeregisterCriticalServiceAfter <= 0 || listed[check.ServiceID] {
 			continue
 		}

@@ -52,7 +52,7 @@ func localAliasResult(run *wire.CheckType, view *messages.LocalView, node string
 }
 
 func isRegistered(view *messages.LocalView, service string) bool {
-	return service == "" || view.Services[service] != nil
+	return service == "" || view.Services.Get(service) != nil
 }
 
 // targetChecks returns the checks that a local alias of the service follows: those of
@@ -63,10 +63,10 @@ func isRegistered(view *messages.LocalView, service string) bool {
 // follows is not registered here, or belongs to another node.
 func targetChecks(view *messages.LocalView, node, service string, seen map[string]bool) (all []*wire.HealthCheck) {
 	seen[service] = true
-	ids := slices.Concat(view.ChecksOf[""], view.ChecksOf[service])
+	ids := slices.Concat(view.ChecksOf.Get(""), view.ChecksOf.Get(service))
 	slices.Sort(ids)
 	for _, id := range slices.Compact(ids) {
-		c, run := view.Checks[id], view.Runs[id]
+		c, run := view.Checks.Get(id), view.Runs.Get(id)
 		switch {
 		case run == nil || !isLocalAlias(run, node) || !isRegistered(view, run.AliasService):
 			all = append(all, c)

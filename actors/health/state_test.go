@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ordered/orderedtest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -76,7 +77,7 @@ func TestCompareRunners(t *testing.T) {
 func TestOverdueServices(t *testing.T) {
 	after := func(d time.Duration) *wire.CheckType { return &wire.CheckType{DeregisterCriticalServiceAfter: d} }
 	view := func(status string) *messages.LocalView {
-		v := &messages.LocalView{Checks: map[string]*wire.HealthCheck{}, Runs: map[string]*wire.CheckType{}}
+		v := &messages.LocalView{}
 		for id, c := range map[string]struct {
 			service string
 			run     *wire.CheckType
@@ -84,16 +85,16 @@ func TestOverdueServices(t *testing.T) {
 			"soon": {"a", after(time.Second)}, "late": {"a", after(time.Hour)}, "never": {"b", after(0)},
 			"node": {"", after(time.Second)}, "ten": {"c", after(10 * time.Minute)}, "maintenance": {"d", nil},
 		} {
-			v.Checks[id] = &wire.HealthCheck{CheckID: id, ServiceID: c.service, Status: status}
+			v.Checks.Set(id, &wire.HealthCheck{CheckID: id, ServiceID: c.service, Status: status})
 			if c.run != nil {
-				v.Runs[id] = c.run
+				v.Runs.Set(id, c.run)
 			}
 		}
 		return v
 	}
 	since := criticalTimes{}
 	update := func(v *messages.LocalView, at time.Time) {
-		for id := range view(wire.HealthCritical).Checks {
+		for id := range view(wire.HealthCritical).Checks.All() {
 			since.update(v, id, at)
 		}
 	}
@@ -257,16 +258,16 @@ func TestLocalAliasResult(t *testing.T) {
 		"through_another_node":            {[]check{{id: "own", service: "a", alias: "b"}, {id: "bad", service: "b", node: "n2", alias: "web"}}, fails},
 	} {
 		t.Run(name, func(t *testing.T) {
-			view := &messages.LocalView{Services: map[string]*wire.NodeService{"a": {}, "b": {}, "web": {}}, Checks: map[string]*wire.HealthCheck{}, Runs: map[string]*wire.CheckType{}}
+			view := &messages.LocalView{Services: orderedtest.Of(map[string]*wire.NodeService{"a": {}, "b": {}, "web": {}})}
 			for _, c := range tt.checks {
-				view.Checks[c.id] = &wire.HealthCheck{CheckID: c.id, Name: c.id, ServiceID: c.service, Status: c.status, Output: "hm"}
+				view.Checks.Set(c.id, &wire.HealthCheck{CheckID: c.id, Name: c.id, ServiceID: c.service, Status: c.status, Output: "hm"})
 				if c.alias != "" || c.node != "" {
-					view.Checks[c.id].Status = "critical"
-					view.Runs[c.id] = &wire.CheckType{AliasNode: c.node, AliasService: c.alias}
+					view.Checks.Get(c.id).Status = "critical"
+					view.Runs.Set(c.id, &wire.CheckType{AliasNode: c.node, AliasService: c.alias})
 				}
 			}
 			indexChecks(view)
-			if got := localAliasResult(view.Runs["own"], view, "n1", func(c *wire.HealthCheck) *wire.HealthCheck { return c }); got != tt.want {
+			if got := localAliasResult(view.Runs.Get("own"), view, "n1", func(c *wire.HealthCheck) *wire.HealthCheck { return c }); got != tt.want {
 				t.Errorf("result %+v, want %+v", got, tt.want)
 			}
 		})

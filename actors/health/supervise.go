@@ -19,7 +19,10 @@ import (
 
 // syncAll calls syncRunners for all checks, and notifies all local aliases.
 func (a *healthActor) syncAll(ctx actor.Context, resuming bool) {
-	ids := slices.Collect(maps.Keys(a.view().Checks))
+	var ids []string
+	for id := range a.view().Checks.All() {
+		ids = append(ids, id)
+	}
 	a.syncRunners(ctx, slices.AppendSeq(slices.AppendSeq(ids, maps.Keys(a.runners)), maps.Keys(a.criticalSince)), resuming)
 	a.reevaluateAliases(ctx, "")
 }
@@ -35,7 +38,7 @@ func (a *healthActor) syncRunners(ctx actor.Context, ids []string, resuming bool
 		if h := a.runners[id]; h != nil {
 			have[id] = h.run
 		}
-		if run := view.Runs[id]; run != nil {
+		if run := view.Runs.Get(id); run != nil {
 			want[id] = run
 		}
 	}
@@ -44,10 +47,10 @@ func (a *healthActor) syncRunners(ctx actor.Context, ids []string, resuming bool
 		a.stop(ctx, id)
 	}
 	for _, id := range changes.start {
-		a.spawn(ctx, id, view.Runs[id], len(changes.start))
+		a.spawn(ctx, id, view.Runs.Get(id), len(changes.start))
 	}
 	for _, id := range changes.reregistered {
-		a.runners[id].run = view.Runs[id]
+		a.runners[id].run = view.Runs.Get(id)
 	}
 	if !resuming {
 		for _, id := range append(changes.reregistered, changes.start...) {

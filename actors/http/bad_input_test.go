@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -200,7 +201,7 @@ func TestUnprintablePath(t *testing.T) {
 // token, and other requests are still served.
 func TestPanic(t *testing.T) {
 	s := newTestAgent(t)
-	s.cfg.Settings.DebugConfig = map[string]any{"Broken": panicsOnMarshal{}}
+	s.cfg.Settings.DebugConfig = func() (json.RawMessage, error) { panic("boom") }
 	a := s.api(t)
 	got := call(a, "GET", "/v1/agent/self?token=s3cret", "")
 	if want := "internal error while serving the request; see the agent's log"; got.Code != http.StatusInternalServerError || got.Body.String() != want {
@@ -230,11 +231,6 @@ func TestPanic(t *testing.T) {
 		t.Errorf("%d requests are still in flight; %d request slots and %d write slots are in use", n, a.requests.Used(), a.writes.Used())
 	}
 }
-
-// panicsOnMarshal panics when it is encoded as JSON.
-type panicsOnMarshal struct{}
-
-func (panicsOnMarshal) MarshalJSON() ([]byte, error) { panic("boom") }
 
 // TestOverload sends more requests than there are slots. The client gets status 429 and the
 // reason.

@@ -2,6 +2,7 @@ package http
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -106,7 +107,7 @@ func newTestAgent(t testing.TB) *testAgent {
 		},
 		Settings: messages.HTTPConfig{
 			NodeMeta:    map[string]string{"consul-version": "1.19.2"},
-			DebugConfig: map[string]any{"SerfAdvertiseAddrLAN": "tcp://127.0.0.1:8301"},
+			DebugConfig: func() (json.RawMessage, error) { return []byte(`{"SerfAdvertiseAddrLAN":"tcp://127.0.0.1:8301"}`), nil },
 		},
 		Limits:  DefaultLimits(),
 		Metrics: fakeMetrics{},

@@ -43,7 +43,7 @@ func agentChecks(r *request) (*answer, error) {
 	}
 	shown := map[string]*servicehealth.TimedCheck{}
 	view := r.local()
-	for id, c := range view.Checks {
+	for id, c := range view.Checks.All() {
 		right := acl.NodeRead(r.api.cfg.Facts.NodeName)
 		if c.ServiceID != "" {
 			right = acl.ServiceRead(c.ServiceName)
@@ -83,7 +83,7 @@ func agentCheckRegister(r *request) (*answer, error) {
 	if err != nil {
 		return nil, newError(http.StatusBadRequest, err.Error())
 	}
-	if id := msg.Check.ServiceID; id != "" && r.local().Services[id] == nil {
+	if id := msg.Check.ServiceID; id != "" && r.local().Services.Get(id) == nil {
 		return nil, newError(http.StatusNotFound, fmt.Sprintf("ServiceID %q does not exist", id))
 	}
 	if err := r.may(checkWrite(r, msg.Check)); err != nil {
@@ -112,7 +112,7 @@ func checkUpdateVerb() verb {
 	v := put(agentCheckUpdate).needing(checkRight)
 	v.ttlStatus = func(r *request) string {
 		var update checkUpdate
-		if r.local().Checks[r.pathSuffix] == nil || r.decode(&update) != nil {
+		if r.local().Checks.Get(r.pathSuffix) == nil || r.decode(&update) != nil {
 			return ""
 		}
 		return update.Status
@@ -126,7 +126,7 @@ const slowAuthorization = 100 * time.Millisecond
 // reportUnauthorized passes a TTL update to the local actor as a sign of life, until done is called, and then again if the token was
 // rejected. It repeats the report, because a token lookup can outlast the TTL, and the application sends nothing while it waits.
 func (r *request) reportUnauthorized(status string) (done func(error)) {
-	run, local := r.local().Runs[r.pathSuffix], r.api.cfg.Local
+	run, local := r.local().Runs.Get(r.pathSuffix), r.api.cfg.Local
 	if run == nil || run.TTL <= 0 || !wire.ValidStatus(status) {
 		return func(error) {}
 	}
@@ -169,7 +169,7 @@ func (r *request) report(status, output string) (*answer, error) {
 	if err := r.checkTenancy(refuseTenancy); err != nil {
 		return nil, err
 	}
-	before := r.local().Checks[r.pathSuffix]
+	before := r.local().Checks.Get(r.pathSuffix)
 	done := r.reportUnauthorized(status) // localAuthorizer can wait for the token again
 	msg := &messages.ReportCheck{ID: r.pathSuffix, Status: status, Output: output, Sender: secret.Digest(r.token()), Authorizer: r.localAuthorizer()}
 	done(nil)

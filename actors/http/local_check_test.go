@@ -11,6 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ordered/orderedtest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -23,7 +24,7 @@ func TestDeniedTTLUpdateNotifiesLocal(t *testing.T) {
 		Rights: func(acl.Caller) acl.Rights { return &acl.Unresolved{Err: wire.ErrACLNotFound} },
 	})
 	s.local.view.Publish(&messages.LocalView{
-		Checks: map[string]*wire.HealthCheck{"c": {CheckID: "c"}}, Runs: map[string]*wire.CheckType{"c": {TTL: time.Minute}},
+		Checks: orderedtest.Of(map[string]*wire.HealthCheck{"c": {CheckID: "c"}}), Runs: orderedtest.Of(map[string]*wire.CheckType{"c": {TTL: time.Minute}}),
 	})
 	a := s.api(t)
 	for path, body := range map[string]string{"warn": "", "update": `{"Status":"warning"}`} {
@@ -68,7 +69,7 @@ func TestTTLUpdateIsReportedWhileItWaits(t *testing.T) {
 					Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Rights: func(acl.Caller) acl.Rights { return lookUp() },
 				})
 				s.local.view.Publish(&messages.LocalView{
-					Checks: map[string]*wire.HealthCheck{"c": {CheckID: "c", Status: wire.HealthPassing}}, Runs: map[string]*wire.CheckType{"c": {TTL: ttl}},
+					Checks: orderedtest.Of(map[string]*wire.HealthCheck{"c": {CheckID: "c", Status: wire.HealthPassing}}), Runs: orderedtest.Of(map[string]*wire.CheckType{"c": {TTL: ttl}}),
 				})
 				call(s.api(t), http.MethodPut, "/v1/agent/check/"+tt.path, tt.body, tt.headers...)
 				time.Sleep(time.Minute)

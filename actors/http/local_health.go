@@ -2,7 +2,6 @@ package http
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -35,8 +34,8 @@ func agentHealthNode(r *request) (*answer, error) {
 	if view == nil || view.Leaving || r.api.draining.Err() != nil {
 		return r.healthAnswer(http.StatusServiceUnavailable, "the agent is starting or stopping", health), nil
 	}
-	for _, id := range view.ChecksOf[""] {
-		health.Checks = append(health.Checks, agentCheckOf(withRefusal(view, view.Checks[id])))
+	for _, id := range view.ChecksOf.Get("") {
+		health.Checks = append(health.Checks, agentCheckOf(withRefusal(view, view.Checks.Get(id))))
 	}
 	health.AggregatedStatus = health.Checks.AggregatedStatus()
 	return r.healthAnswer(healthCode(health.AggregatedStatus), health.AggregatedStatus, health), nil
@@ -75,10 +74,7 @@ func agentHealthName(r *request) (*answer, error) {
 	view := r.local()
 	worst, why := 0, ""
 	all := []*consul.AgentServiceChecksInfo{}
-	for _, id := range slices.Sorted(maps.Keys(view.Services)) {
-		if view.Services[id].Service != r.pathSuffix {
-			continue
-		}
+	for _, id := range view.Instances.Get(r.pathSuffix) {
 		info, err := healthOf(r, view, view.Service(id))
 		if err != nil {
 			return nil, err
@@ -101,10 +97,10 @@ func healthOf(r *request, view *messages.LocalView, s *wire.NodeService) (*consu
 		return nil, err
 	}
 	info := &consul.AgentServiceChecksInfo{Service: a, Checks: consul.HealthChecks{}}
-	for _, id := range slices.Sorted(maps.Keys(view.Checks)) {
-		if c := view.Checks[id]; c.ServiceID == "" || c.ServiceID == s.ID {
-			info.Checks = append(info.Checks, agentCheckOf(withRefusal(view, c)))
-		}
+	ids := append(view.ChecksOf.Get(""), view.ChecksOf.Get(s.ID)...)
+	slices.Sort(ids)
+	for _, id := range ids {
+		info.Checks = append(info.Checks, agentCheckOf(withRefusal(view, view.Checks.Get(id))))
 	}
 	info.AggregatedStatus = info.Checks.AggregatedStatus()
 	return info, nil

@@ -16,9 +16,9 @@ import (
 func (r *request) registerLocalService(msg *messages.RegisterService) (*answer, error) {
 	before := r.local()
 	for one := msg; one != nil; one = one.Sidecar {
-		err := cmp.Or(quota.ServiceFits(before.Services[one.Service.ID], one.Service), quota.TagCopiesFit(one.Service, len(one.Checks)))
+		err := cmp.Or(quota.ServiceFits(before.Services.Get(one.Service.ID), one.Service), quota.TagCopiesFit(one.Service, len(one.Checks)))
 		for _, c := range one.Checks {
-			err = cmp.Or(err, quota.CheckFits(before.Checks[c.Check.CheckID], c.Check))
+			err = cmp.Or(err, quota.CheckFits(before.Checks.Get(c.Check.CheckID), c.Check))
 		}
 		if err != nil {
 			return nil, err
@@ -30,7 +30,7 @@ func (r *request) registerLocalService(msg *messages.RegisterService) (*answer, 
 	var undo messages.Request[messages.Local, messages.Unit]
 	for one, after := msg, r.local(); one != nil; one = one.Sidecar {
 		id := one.Service.ID
-		if undo == nil && before.Services[id] == nil { // a sidecar is deregistered with its service
+		if undo == nil && before.Services.Get(id) == nil { // a sidecar is deregistered with its service
 			undo = &messages.DeregisterService{ID: id, Authorizer: one.Authorizer}
 		}
 		reason := after.RefusedServices[id]
@@ -47,7 +47,7 @@ func (r *request) registerLocalService(msg *messages.RegisterService) (*answer, 
 // registerLocalCheck is registerLocalService for a check.
 func (r *request) registerLocalCheck(msg *messages.RegisterCheck) (*answer, error) {
 	id := msg.Check.CheckID
-	before := r.local().Checks[id]
+	before := r.local().Checks.Get(id)
 	if err := quota.CheckFits(before, msg.Check); err != nil {
 		return nil, err
 	}

@@ -45,7 +45,7 @@ func agentServices(r *request) (*answer, error) {
 		return nil, err
 	}
 	shown, view := map[string]shownService{}, r.local()
-	for id, s := range view.Services {
+	for id, s := range view.Services.All() {
 		if !visible.shows(acl.ServiceRead(s.Service)) {
 			continue
 		}
@@ -187,7 +187,7 @@ func (r *request) mayOverrideEnvoy(msg *messages.RegisterService) error {
 	for ; msg != nil && r.api.cfg.Defaults.Load().GuardEnvoyOverrides; msg = msg.Sidecar {
 		var approved overrides.List
 		if view := load(r.api.cfg.LocalView); view != nil {
-			if stored := view.Services[msg.Service.ID]; stored != nil && stored.Proxy.DestinationServiceName == msg.Service.Proxy.DestinationServiceName {
+			if stored := view.Services.Get(msg.Service.ID); stored != nil && stored.Proxy.DestinationServiceName == msg.Service.Proxy.DestinationServiceName {
 				approved = overrides.InProxy(&stored.Proxy)
 			}
 		}
@@ -215,7 +215,7 @@ func agentServiceUpdate(r *request) (*answer, error) {
 	if err := msg.Update.Validate(); err != nil {
 		return nil, fmt.Errorf("%w: %w", messages.ErrInvalidUpdate, err)
 	}
-	if s := r.local().Services[msg.ID]; s != nil && s.EnableTagOverride { // start from the catalog's current tags
+	if s := r.local().Services.Get(msg.ID); s != nil && s.EnableTagOverride { // start from the catalog's current tags
 		r.api.cfg.Local.Tell(&messages.ReadOrders{})
 		r.awaitSync()
 	}
@@ -254,7 +254,7 @@ func agentServiceMaintenance(r *request) (*answer, error) {
 	if err := r.checkTenancy(refuseTenancy); err != nil {
 		return nil, err
 	}
-	s := r.local().Services[r.pathSuffix]
+	s := r.local().Services.Get(r.pathSuffix)
 	if s == nil {
 		return nil, newError(http.StatusNotFound, fmt.Sprintf("%s %q. Ensure that the service ID is passed, not the service name.", messages.ErrUnknownService, r.pathSuffix))
 	}
@@ -281,7 +281,7 @@ func (r *request) enableParam() (bool, error) {
 // setMaintenance registers or deregisters a critical check. That check is the maintenance mode. If
 // the mode is on already, the check keeps its reason.
 func (r *request) setMaintenance(on bool, check *wire.HealthCheck) (*answer, error) {
-	existing := r.local().Checks[check.CheckID]
+	existing := r.local().Checks.Get(check.CheckID)
 	is := existing != nil && existing.ServiceID == check.ServiceID
 	switch {
 	case on == is:

@@ -38,12 +38,14 @@ func newFakeLocal() *fakeLocal {
 
 func (r *fakeLocal) publish() {
 	before := r.next
-	v := &messages.LocalView{Services: map[string]*wire.NodeService{}, Checks: map[string]*wire.HealthCheck{}, ChecksOf: map[string][]string{}}
+	v := &messages.LocalView{}
 	for id, s := range r.services {
-		v.Services[id] = s
+		v.Services.Set(id, s)
+		v.Instances.Add(s.Service, id)
 	}
 	for id, c := range r.checks {
-		v.Checks[id], v.ChecksOf[c.ServiceID] = c, append(v.ChecksOf[c.ServiceID], id)
+		v.Checks.Set(id, c)
+		v.ChecksOf.Add(c.ServiceID, id)
 	}
 	r.next = make(chan struct{})
 	v.Changed, v.RefusedServices = r.next, r.refused

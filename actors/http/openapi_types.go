@@ -1,6 +1,7 @@
 package http
 
 import (
+	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
@@ -109,6 +110,7 @@ func encodingOverrides() openapi.Overrides {
 		reflect.TypeFor[credentialrpc.CreateTokenBody](): joinTokenRequest,
 		reflect.TypeFor[credentialrpc.RemoveResponse]():  {Name: "RemovedNode"},
 
+		reflect.TypeFor[json.RawMessage]():              {Like: reflect.TypeFor[map[string]any]()},
 		reflect.TypeFor[duration]():                     {Schema: text},
 		reflect.TypeFor[autopilotJSON]():                fields(text, "LastContactThreshold", "ServerStabilizationTime"),
 		reflect.TypeFor[chainOverrides]():               {Fields: chainOverrideFields(text)},

@@ -154,7 +154,7 @@ func nodeRead(r *request) acl.Right   { return acl.NodeRead(r.api.cfg.Facts.Node
 // the service is unknown.
 func serviceRight(right func(name string) acl.Right) requiredRight {
 	return func(r *request) acl.Right {
-		if s := r.local().Services[r.pathSuffix]; s != nil {
+		if s := r.local().Services.Get(r.pathSuffix); s != nil {
 			return right(s.Service)
 		}
 		return acl.AnyToken
@@ -164,7 +164,7 @@ func serviceRight(right func(name string) acl.Right) requiredRight {
 // checkRight is the requiredRight of a route that changes a check of this agent. The path ends in
 // the ID of the check.
 func checkRight(r *request) acl.Right {
-	if c := r.local().Checks[r.pathSuffix]; c != nil {
+	if c := r.local().Checks.Get(r.pathSuffix); c != nil {
 		return checkWrite(r, c)
 	}
 	return acl.AnyToken
@@ -173,7 +173,7 @@ func checkRight(r *request) acl.Right {
 // checkWrite returns the right to change a check: the right to write its service, or the node if
 // the check belongs to no service.
 func checkWrite(r *request, c *wire.HealthCheck) acl.Right {
-	if s := r.local().Services[c.ServiceID]; c.ServiceID != "" && s != nil {
+	if s := r.local().Services.Get(c.ServiceID); c.ServiceID != "" && s != nil {
 		return acl.ServiceWrite(s.Service)
 	}
 	return nodeWrite(r)
@@ -184,7 +184,7 @@ func checkWrite(r *request, c *wire.HealthCheck) acl.Right {
 // of a proxy.
 func (r *request) mayRegister(s *wire.NodeService) error {
 	names := []string{s.Service}
-	if was := r.local().Services[s.ID]; was != nil {
+	if was := r.local().Services.Get(s.ID); was != nil {
 		names = append(names, was.Service)
 	}
 	if s.Kind == wire.ServiceKindConnectProxy {

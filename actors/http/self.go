@@ -1,6 +1,7 @@
 package http
 
 import (
+	"encoding/json"
 	"runtime"
 	"strconv"
 
@@ -13,7 +14,7 @@ import (
 // self is the answer of /v1/agent/self.
 type self struct {
 	Config      selfConfig
-	DebugConfig map[string]any
+	DebugConfig json.RawMessage
 	Coord       *coordinate.Coordinate
 	Member      *member
 	Stats       map[string]map[string]string
@@ -70,10 +71,15 @@ func agentSelf(r *request) (*answer, error) {
 			Version:           f.Version,
 			BuildDate:         f.BuildDate,
 		},
-		DebugConfig: settings.DebugConfig,
-		Stats:       stats(cfg),
-		Meta:        settings.NodeMeta,
-		XDS:         proxyPortsOf(f),
+		Stats: stats(cfg),
+		Meta:  settings.NodeMeta,
+		XDS:   proxyPortsOf(f),
+	}
+	if settings.DebugConfig != nil {
+		var err error
+		if s.DebugConfig, err = settings.DebugConfig(); err != nil {
+			return nil, err
+		}
 	}
 	if view := load(cfg.LANView); view != nil {
 		if m, ok := view.Member(view.Local); ok {

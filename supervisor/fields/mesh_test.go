@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/maphash"
-	"maps"
 	"math/big"
 	"reflect"
 	"strconv"
@@ -40,6 +39,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/state"
 	bootstrap "github.com/actor-consul/consul/cmd/consul/envoy"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ordered/orderedtest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -100,7 +100,7 @@ var exposedChecks = map[string][]*wire.CheckType{"checked": {{CheckID: "c", HTTP
 func newMeshWorld(t *testing.T, examples []*example, read map[string]bool) *meshWorld {
 	w := &meshWorld{t: t, store: state.NewStore(), localChanged: make(chan struct{}), digester: digester{maphash.MakeSeed(), read, map[reflect.Type][]int{}}}
 	w.versions, w.proxies = newVersionAudit(t), map[string]*watchedProxy{}
-	w.local.Publish(&messages.LocalView{Changed: w.localChanged, Services: map[string]*wire.NodeService{"checked": {ID: "checked", Service: "web"}}})
+	w.local.Publish(&messages.LocalView{Changed: w.localChanged, Services: orderedtest.Of(map[string]*wire.NodeService{"checked": {ID: "checked", Service: "web"}})})
 	err := w.update(func(tx *state.Tx) error {
 		_, err := tx.CAApply(&wire.CARequest{
 			Op: wire.CASetRootsAndConfig, Roots: []*wire.CARoot{{ID: "root", Active: true}}, Config: &wire.CAConfiguration{ClusterID: "11111111-2222-3333-4444-555555555555"},
@@ -125,7 +125,7 @@ func newMeshWorld(t *testing.T, examples []*example, read map[string]bool) *mesh
 
 // watchProxies subscribes to the proxies that have no subscriber yet.
 func (w *meshWorld) watchProxies() {
-	for id, s := range w.local.Load().Services {
+	for id, s := range w.local.Load().Services.All() {
 		if s.Kind != "" && w.proxies[id] == nil {
 			p := &watchedProxy{builder: envoy.Builder{EnvoyVersion: "1.40.0", SystemRoots: someRoots}}
 			w.proxies[id] = p
@@ -244,9 +244,9 @@ func (w *meshWorld) register(body object) error {
 	}
 	view, last := *w.local.Load(), w.localChanged
 	w.localChanged = make(chan struct{})
-	view.Services, view.Changed = maps.Clone(view.Services), w.localChanged
-	view.Services[r.Service.ID] = r.Service
-	view.Exposed = exposedChecks
+	view.Changed = w.localChanged
+	view.Services.Set(r.Service.ID, r.Service)
+	view.Exposed = orderedtest.Of(exposedChecks)
 	w.local.Publish(&view)
 	close(last)
 	return nil

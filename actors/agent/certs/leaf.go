@@ -202,7 +202,7 @@ func (a *certsActor) awaited(key leafKey) bool {
 // needed reports whether a certificate is awaited, or belongs to a service on this agent.
 func (a *certsActor) needed(key leafKey) bool {
 	if a.cfg.Local != nil && a.cfg.Local.Load() != nil {
-		for _, s := range a.cfg.Local.Load().Services {
+		for _, s := range a.cfg.Local.Load().Services.All() {
 			if s.Service == key.service || s.Proxy.DestinationServiceName == key.service {
 				return true
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ordered/orderedtest"
 	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -235,7 +236,7 @@ func TestIdleLeavesAreEvicted(t *testing.T) {
 			sidecar.Proxy.DestinationServiceName = fmt.Sprint("proxied", i)
 			registered[fmt.Sprint("sidecar", i)] = sidecar
 		}
-		m.local.Publish(&messages.LocalView{Services: registered})
+		m.local.Publish(&messages.LocalView{Services: orderedtest.Of(registered)})
 		issued("native", 20)
 		issued("proxied", 20)
 		issued("few", 100)

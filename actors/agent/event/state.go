@@ -118,7 +118,7 @@ func matches(e *messages.UserEvent, node string, local *messages.LocalView) (boo
 	if local == nil {
 		return false, nil
 	}
-	for _, s := range local.Services {
+	for _, s := range local.Services.All() {
 		named := f.service.MatchString(s.Service) || f.service.MatchString(s.ID) // Consul documents the name, but matches the ID
 		if named && (f.tag == nil || slices.ContainsFunc(s.Tags, f.tag.MatchString)) {
 			return true, nil

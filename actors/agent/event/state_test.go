@@ -8,16 +8,17 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ordered/orderedtest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 const anID = "00000000-0000-4000-8000-000000000001"
 
 func TestMatches(t *testing.T) {
-	local := &messages.LocalView{Services: map[string]*wire.NodeService{
+	local := &messages.LocalView{Services: orderedtest.Of(map[string]*wire.NodeService{
 		"w": {Service: "web", Tags: []string{"blue", "v1"}},
 		"d": {ID: "pg-1", Service: "db"},
-	}}
+	})}
 	tests := []struct {
 		name  string
 		event messages.UserEvent

@@ -11,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/rules/defaults"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/ordered/orderedtest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -94,7 +95,7 @@ func TestQueryWithoutAgentToken(t *testing.T) {
 	if got, err := cfg.query(t.Context(), s); got != denying || err != nil {
 		t.Errorf("without any token: got %v, %v", got, err)
 	}
-	cfg.Local.Publish(&messages.LocalView{Services: map[string]*wire.NodeService{"id": {Service: "web"}}, Tokens: map[string]string{"id": "web-token"}})
+	cfg.Local.Publish(&messages.LocalView{Services: orderedtest.Of(map[string]*wire.NodeService{"id": {Service: "web"}}), Tokens: orderedtest.Of(map[string]string{"id": "web-token"})})
 	if got, err := cfg.query(t.Context(), s); got.Intentions != defaults.Allow || err != nil {
 		t.Errorf("with a service's token: got %v, %v", got, err)
 	}

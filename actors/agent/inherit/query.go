@@ -62,11 +62,11 @@ func (c *Config) aclPolicy(ctx context.Context, s server) (defaults.Policy, erro
 func (c *Config) intentionPolicy(ctx context.Context, s server, acl defaults.Policy) (defaults.Policy, error) {
 	policy, err := c.checkIntention(ctx, s, c.Tokens.Load().Secret(messages.TokenForAgent, messages.TokenForRequests), probeName)
 	if local := c.Local.Load(); local != nil && !s.Consul { // Consul only returns the decision, so the destination matters
-		for id, service := range local.Services {
+		for id, service := range local.Services.All() {
 			if !wire.IsDenied(err) {
 				break
 			}
-			policy, err = c.checkIntention(ctx, s, cmp.Or(local.Tokens[id], c.Tokens.Load().Secret(messages.TokenForRequests)), service.RepresentedService())
+			policy, err = c.checkIntention(ctx, s, cmp.Or(local.Tokens.Get(id), c.Tokens.Load().Secret(messages.TokenForRequests)), service.RepresentedService())
 		}
 	}
 	if wire.IsDenied(err) {

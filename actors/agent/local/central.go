@@ -114,7 +114,7 @@ func (a *localActor) centralChanged(ctx actor.Context, msg *centralChanged) {
 			a.selfSender(ctx)(&publishLater{})
 		}
 	case wire.IsDenied(msg.err):
-		differs = a.state.resolve(w.id, a.state.central[w.id])
+		differs = a.state.resolve(w.id, a.state.next.Central.Get(w.id))
 		a.log.Warn(cannotReadCentral, zap.String("service", w.id), zap.Error(msg.err), zap.String("remedy", `its token needs service:read for "`+w.args.Name+`"`),
 			logfield.ServiceName(w.args.Name))
 	default:

@@ -104,7 +104,7 @@ func TestCentralConfig(t *testing.T) {
 		}
 
 		must(t, s, &messages.DeregisterService{ID: "side"})
-		if v := s.view.Load(); v.Service("side") != nil || len(v.Central) != 0 || central.ctx.Err() == nil {
+		if v := s.view.Load(); v.Service("side") != nil || v.Central.Len() != 0 || central.ctx.Err() == nil {
 			t.Errorf("after the deregistration there are %v, and the watch has ended with %v", v.Central, central.ctx.Err())
 		}
 	})

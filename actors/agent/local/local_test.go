@@ -42,7 +42,7 @@ func TestRegisterAndDeregister(t *testing.T) {
 		}
 
 		must(t, s, web("w", ttlCheck("a", ""), ttlCheck("b", "")))
-		if v := s.view.Load(); v.Services["w"] == nil || v.Checks["a"] == nil {
+		if v := s.view.Load(); v.Services.Get("w") == nil || v.Checks.Get("a") == nil {
 			t.Error("the view lacks the registration when its answer arrives")
 		}
 		s.want(t, "after a service was registered", "w+a+b")
@@ -59,7 +59,7 @@ func TestRegisterAndDeregister(t *testing.T) {
 		s.want(t, "after a check was deregistered", "-c")
 		must(t, s, &messages.DeregisterService{ID: "w"})
 		s.want(t, "after a service was deregistered", "-w")
-		if s.check("a") != nil || len(s.view.Load().Checks) != 0 {
+		if s.check("a") != nil || s.view.Load().Checks.Len() != 0 {
 			t.Error("the check of a deregistered service is still there")
 		}
 		if err := mustFail(t, s, &messages.DeregisterService{ID: "w"}); !errors.Is(err, messages.ErrUnknownService) {
@@ -107,7 +107,7 @@ func TestDiskFailure(t *testing.T) {
 		if !strings.Contains(err.Error(), "service 'w' cannot be persisted") || !strings.Contains(err.Error(), dir) {
 			t.Errorf("err = %v, want the cause and the path", err)
 		}
-		if len(s.view.Load().Services) != 0 {
+		if s.view.Load().Services.Len() != 0 {
 			t.Error("a refused service is registered")
 		}
 		must(t, s, registerTTLCheck("", "n"))
@@ -137,7 +137,7 @@ func TestRestartKeepsRegistrations(t *testing.T) {
 				s.crash()
 				time.Sleep(2 * syncInterval)
 				s.want(t, "after a restart")
-				if got := summary(s.view.Load()); !slices.Equal(got, before) || s.view.Load().Checks["a"].Output != "fine" {
+				if got := summary(s.view.Load()); !slices.Equal(got, before) || s.view.Load().Checks.Get("a").Output != "fine" {
 					t.Errorf("%q is registered after a restart, before it was %q", got, before)
 				}
 				if got := s.node().Meta["rack"]; got != "r2" {
@@ -250,7 +250,7 @@ func TestAgentStartsFromDisk(t *testing.T) {
 		if got := summary(s.view.Load()); !slices.Equal(got, []string{"configured:", "w: a=critical"}) {
 			t.Errorf("registered %q", got)
 		}
-		if s.view.Load().Runs["a"] == nil {
+		if s.view.Load().Runs.Get("a") == nil {
 			t.Error("the definition of the check is lost")
 		}
 		if !s.logged("cannot be used") {
@@ -338,7 +338,7 @@ func TestStartWithDisabledScript(t *testing.T) {
 			if got := c.check("c"); got == nil || got.Status != wire.HealthCritical || !strings.Contains(got.Output, "enable_script_checks") {
 				t.Errorf("the catalog has %+v", got)
 			}
-			if s.view.Load().Runs["c"] != nil {
+			if s.view.Load().Runs.Get("c") != nil {
 				t.Error("the check would run")
 			}
 			if !s.logged("check 'c' cannot run and stays critical") {
@@ -347,7 +347,7 @@ func TestStartWithDisabledScript(t *testing.T) {
 			s.stop()
 
 			s = start(true)
-			if s.view.Load().Runs["c"] == nil {
+			if s.view.Load().Runs.Get("c") == nil {
 				t.Error("the check does not run although it is allowed again")
 			}
 		})

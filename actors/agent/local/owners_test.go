@@ -3,6 +3,7 @@ package local
 import (
 	"context"
 	"errors"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -30,7 +31,7 @@ func proxyWithUpstream(id, service string, port int) *messages.RegisterService {
 func wantClaimants(t *testing.T, v *messages.LocalView, when string, want ...string) {
 	t.Helper()
 	var got []string
-	for _, c := range v.Claims["9191"] {
+	for _, c := range v.Claims.Get("9191") {
 		got = append(got, c.ID)
 	}
 	if !slices.Equal(got, want) {
@@ -163,7 +164,7 @@ func TestSharedTokenOutlastsRotation(t *testing.T) {
 			}
 		}
 		of := map[string]portclaim.Claim{}
-		for _, c := range s.view().Claims["9191"] {
+		for _, c := range s.view().Claims.Get("9191") {
 			of[c.Service] = c
 		}
 		if of["a"].SharesToken(of["b"]) != want || of["b"].SharesToken(of["a"]) != want {
@@ -321,7 +322,7 @@ func TestInstanceReclaimsItsCheckID(t *testing.T) {
 				t.Errorf("%s: no warning", id)
 			}
 			s.stop()
-			checks := newStage(t, onDisk).view.Load().Checks
+			checks := maps.Collect(newStage(t, onDisk).view.Load().Checks.All())
 			verify("after a restart", checks[strings.ToLower(id)], checks[id+definition.MovedSuffix])
 		})
 	}

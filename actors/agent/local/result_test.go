@@ -20,10 +20,10 @@ func resultUntil(id, status, output string, d time.Duration) *messages.SetCheckS
 // resultOfA returns what the view has of the check "a".
 func (s *stage) resultOfA() (status, output string, left time.Duration) {
 	v := s.view.Load()
-	if expires, ok := v.Expires["a"]; ok {
+	if expires := v.Expires.Get("a"); !expires.IsZero() {
 		left = time.Until(expires)
 	}
-	return v.Checks["a"].Status, v.Checks["a"].Output, left
+	return v.Checks.Get("a").Status, v.Checks.Get("a").Output, left
 }
 
 // TestResultsSurvive restarts the actor and then the agent between two reports of a
@@ -114,7 +114,7 @@ func TestResultsGoWithTheirChecks(t *testing.T) {
 		if kept() != 0 {
 			t.Errorf("%d results of deregistered checks are left", kept())
 		}
-		if len(s.view.Load().Expires) != 0 {
+		if s.view.Load().Expires.Len() != 0 {
 			t.Errorf("deadlines of deregistered checks are left: %v", s.view.Load().Expires)
 		}
 	})
@@ -208,12 +208,12 @@ func TestDefinitionsReplaced(t *testing.T) {
 		s.want(t, "after a definition was added", "x", "x-sidecar-proxy+service:x-sidecar-proxy:1+service:x-sidecar-proxy:2")
 		s.crash()
 		synctest.Wait()
-		if v := s.view.Load(); len(v.Services) != 3 || v.Services["x-sidecar-proxy"].Port != 21000 {
+		if v := s.view.Load(); v.Services.Len() != 3 || v.Services.Get("x-sidecar-proxy").Port != 21000 {
 			t.Errorf("after a restart there are %v", v.Services)
 		}
 		must(t, s, &messages.ReplaceDefinitions{})
 		s.want(t, "after all definitions were removed", "-w", "-x", "-x-sidecar-proxy")
-		if v := s.view.Load(); len(v.Services) != 0 || len(v.Checks) != 0 {
+		if v := s.view.Load(); v.Services.Len() != 0 || v.Checks.Len() != 0 {
 			t.Errorf("%v %v are still registered", v.Services, v.Checks)
 		}
 	})
@@ -233,8 +233,8 @@ func TestManyResults(t *testing.T) {
 		}
 		synctest.Wait()
 		v := s.view.Load()
-		if a, b := v.Checks["a"], v.Checks["b"]; a.Status+a.Output != "critical3" || b.Status+b.Output != "warning2" || time.Until(v.Expires["b"]) != time.Hour {
-			t.Errorf("a is %s %q, b is %s %q until %v", a.Status, a.Output, b.Status, b.Output, v.Expires["b"])
+		if a, b := v.Checks.Get("a"), v.Checks.Get("b"); a.Status+a.Output != "critical3" || b.Status+b.Output != "warning2" || time.Until(v.Expires.Get("b")) != time.Hour {
+			t.Errorf("a is %s %q, b is %s %q until %v", a.Status, a.Output, b.Status, b.Output, v.Expires.Get("b"))
 		}
 	})
 }

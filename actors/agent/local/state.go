@@ -11,7 +11,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
-	"github.com/actor-consul/consul/messages/portclaim"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -463,16 +462,16 @@ func (s *state) restoreResults(view *messages.LocalView) {
 	if view == nil {
 		return
 	}
-	for id, config := range view.Central {
+	for id, config := range view.Central.All() {
 		if s.services[id] != nil {
 			s.setCentral(id, config)
 			s.followExposure(id)
 		}
 	}
-	for id, before := range view.Checks {
+	for id, before := range view.Checks.All() {
 		if c := s.checks[id]; c != nil && c.def.ServiceID == before.ServiceID {
 			next := c.withResult(before.Status, before.Output)
-			next.expires = view.Expires[id]
+			next.expires = view.Expires.Get(id)
 			s.setCheck(next)
 		}
 	}
@@ -534,16 +533,10 @@ func (c *check) withResult(status, output string) *check {
 
 // view returns an immutable view of all registrations. It shares what has not changed with the last view.
 func (s *state) view() *messages.LocalView {
-	v := s.published()
-	v.Exposed = s.exposed.view.next(func(id string) ([]*wire.CheckType, bool) {
-		checks := s.exposed.checks[id]
-		return checks, checks != nil
-	})
+	v := new(s.next)
+	v.Exposed = s.exposed.view.next(func(id string) []*wire.CheckType { return s.exposed.checks[id] })
 	if s.hadProxy {
-		v.Claims = s.claims.view.next(func(key string) ([]portclaim.Claim, bool) {
-			order := s.claims.order(key)
-			return order, len(order) > 0
-		})
+		v.Claims = s.claims.view.next(s.claims.order)
 	}
 	v.RefusedServices, v.RefusedChecks = s.refusals.byID()
 	return v

@@ -13,7 +13,7 @@ func (s *state) resolve(id string, config *wire.ServiceConfigResponse) (differs 
 
 // forCatalog returns a service with what config entries add to it. If the servers would refuse that, it returns the registration.
 func (s *state) forCatalog(svc *service) *wire.NodeService {
-	config := s.central[svc.def.ID]
+	config := s.next.Central.Get(svc.def.ID)
 	if config == nil {
 		return svc.def
 	}

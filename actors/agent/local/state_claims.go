@@ -18,7 +18,7 @@ type claims struct {
 	queues  map[string][]*holders // by portclaim.Use.Key, oldest first
 	holders map[place]*holders
 	places  map[string][]place // by service ID; the slices are immutable
-	view    viewMap[[]portclaim.Claim]
+	view    viewMap[portclaim.Claim]
 	// orders caches the results of order. Views share these slices, which only gain claims at the end and lose them at the front.
 	orders map[string][]portclaim.Claim
 
@@ -260,7 +260,7 @@ func (s *state) updateClaims(id string) {
 	for _, use := range uses {
 		registered[use] = true
 	}
-	config := s.central[id]
+	config := s.next.Central.Get(id)
 	if config != nil {
 		wire.CompleteProxy(&def.Proxy, config)
 		uses = proxy.Uses(s.node, &def, exposed)

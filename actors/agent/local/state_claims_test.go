@@ -68,14 +68,14 @@ func TestManyClaimsAreSavedAfterAPause(t *testing.T) {
 
 func TestFirstProxySeesEarlierClaims(t *testing.T) {
 	s := newStateWith(t, web("w"))
-	if got := s.view().Claims; len(got) > 0 {
+	if got := s.view().Claims; got.Len() > 0 {
 		t.Errorf("without a proxy, the view has the claims %v", got)
 	}
 	gateway := &wire.NodeService{Kind: wire.ServiceKindMeshGateway, ID: "g", Service: "g", Port: 8443}
 	if err := s.do(&messages.RegisterService{Service: gateway}); err != nil {
 		t.Fatal(err)
 	}
-	if got := s.view().Claims["80"]; len(got) != 1 || got[0].ID != "w" {
+	if got := s.view().Claims.Get("80"); len(got) != 1 || got[0].ID != "w" {
 		t.Errorf("the claims to port 80 are %v", got)
 	}
 }

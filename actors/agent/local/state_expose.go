@@ -19,7 +19,7 @@ type exposures struct {
 	proxies map[string]string            // by the ID of the proxy: that of its service
 	checks  map[string][]*wire.CheckType // by the ID of the service: how its exposed checks are made now
 	ports   map[string]int               // by the ID of the check
-	view    viewMap[[]*wire.CheckType]
+	view    viewMap[*wire.CheckType]
 	// toAnnounce is true until the actor that makes the checks has learned of a change.
 	toAnnounce bool
 }
@@ -63,7 +63,7 @@ func (s *state) exposeAfter(records []record) {
 func (s *state) followExposure(id string) {
 	service := ""
 	if svc := s.services[id]; svc != nil && svc.def.Kind == wire.ServiceKindConnectProxy {
-		if central := s.central[id]; svc.def.Proxy.Expose.Checks || central != nil && central.Expose.Checks {
+		if central := s.next.Central.Get(id); svc.def.Proxy.Expose.Checks || central != nil && central.Expose.Checks {
 			service = svc.def.Proxy.DestinationServiceID
 		}
 	}

@@ -26,12 +26,12 @@ func TestExposedChecks(t *testing.T) {
 	// targets returns where the checks ask now, by their IDs.
 	targets := func() map[string]string {
 		all := map[string]string{}
-		for id, run := range s.view().Runs {
+		for id, run := range s.view().Runs.All() {
 			if through := run.ProxyHTTP + run.ProxyGRPC; through != "" {
 				all[id] = through
 			}
 		}
-		if exposed := s.view().Exposed["web"]; len(exposed) != len(all) {
+		if exposed := s.view().Exposed.Get("web"); len(exposed) != len(all) {
 			t.Errorf("the view has %d exposed checks, want %d", len(exposed), len(all))
 		}
 		return all

@@ -175,7 +175,7 @@ func TestProxyExposesOnlyItsDestination(t *testing.T) {
 		); err != nil {
 			t.Fatal(err)
 		}
-		if got := len(s.view().Exposed["db"]); got != want {
+		if got := len(s.view().Exposed.Get("db")); got != want {
 			t.Errorf("a proxy of %s exposes %d checks of db, want %d", destination, got, want)
 		}
 	}
@@ -217,8 +217,8 @@ func TestAliasReaders(t *testing.T) {
 		{alias("two", false), messages.AliasReader{Token: "two"}},
 		{&messages.DeregisterCheck{ID: "a"}, messages.AliasReader{}},
 	} {
-		if err := s.do(step.request); err != nil || s.view().AliasReaders["a"] != step.want {
-			t.Errorf("reader = %+v, %v, want %+v", s.view().AliasReaders["a"], err, step.want)
+		if err := s.do(step.request); err != nil || s.view().AliasReaders.Get("a") != step.want {
+			t.Errorf("reader = %+v, %v, want %+v", s.view().AliasReaders.Get("a"), err, step.want)
 		}
 	}
 }

@@ -230,7 +230,7 @@ func (s *state) planSync(has remoteState, at time.Time) syncPlan {
 			continue
 		}
 		checks := s.checksOf(id)
-		if s.central[id] != nil { // an entry may have changed while the agent was down; the proxy keeps its status all the same
+		if s.next.Central.Get(id) != nil { // an entry may have changed while the agent was down; the proxy keeps its status all the same
 			checks = slices.DeleteFunc(checks, func(c *check) bool { return c.held(at) && theirChecks[c.def.CheckID] != nil })
 		}
 		for _, c := range checks {

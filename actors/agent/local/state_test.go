@@ -56,11 +56,10 @@ func (s *state) do(request any) error {
 // c=critical".
 func summary(v *messages.LocalView) (all []string) {
 	of := map[string][]string{}
-	for id := range v.Services {
+	for id := range v.Services.All() {
 		of[id] = nil
 	}
-	for _, id := range slices.Sorted(maps.Keys(v.Checks)) {
-		c := v.Checks[id]
+	for id, c := range v.Checks.All() {
 		owner := c.ServiceID
 		if owner == "" {
 			owner = "-"
@@ -197,7 +196,7 @@ func TestChecksFollowTheirService(t *testing.T) {
 	renamed := web("w")
 	renamed.Service.Service, renamed.Service.Tags = "api", []string{"v2"}
 	s := newStateWith(t, web("w", ttlCheck("a", "elsewhere")), registerTTLCheck("w", "b"), renamed)
-	for id, c := range s.view().Checks {
+	for id, c := range s.view().Checks.All() {
 		if c.ServiceID != "w" || c.ServiceName != "api" || !slices.Equal(c.ServiceTags, []string{"v2"}) || c.Node != nodeName {
 			t.Errorf("check %s: %+v", id, c)
 		}
@@ -218,10 +217,10 @@ func TestFieldsThatAreNotRegistered(t *testing.T) {
 	svc.Kind, svc.PeerName, check.PeerName, check.Status = "", "", "", wire.HealthPassing
 	svc.Connect.SidecarService = &wire.ServiceDefinition{Port: 1}
 	v := newStateWith(t, &messages.RegisterService{Service: &svc, Checks: []messages.CheckDefinition{{Check: &check}}}).view()
-	if got := v.Services[svc.ID]; got.Connect.SidecarService != nil || got.RaftIndex != (wire.RaftIndex{}) {
+	if got := v.Services.Get(svc.ID); got.Connect.SidecarService != nil || got.RaftIndex != (wire.RaftIndex{}) {
 		t.Errorf("registered %+v", got)
 	}
-	if got := v.Checks[check.CheckID]; got.RaftIndex != (wire.RaftIndex{}) || got.ServiceID != svc.ID {
+	if got := v.Checks.Get(check.CheckID); got.RaftIndex != (wire.RaftIndex{}) || got.ServiceID != svc.ID {
 		t.Errorf("registered %+v", got)
 	}
 }
@@ -229,23 +228,23 @@ func TestFieldsThatAreNotRegistered(t *testing.T) {
 func TestViews(t *testing.T) {
 	s := newStateWith(t, web("w", ttlCheck("a", "")), registerTTLCheck("", "n"))
 	first := s.view()
-	if first.Runs["a"] == nil || first.Runs["n"] == nil || first.Runs["a"].TTL != 10*time.Second {
+	if first.Runs.Get("a") == nil || first.Runs.Get("n") == nil || first.Runs.Get("a").TTL != 10*time.Second {
 		t.Errorf("runs: %v", first.Runs)
 	}
 	if err := s.do(result("a", "passing", "ok")); err != nil {
 		t.Fatal(err)
 	}
 	second := s.view()
-	if first.Checks["a"].Status != "critical" || second.Checks["a"].Status != "passing" {
-		t.Errorf("was %s, is %s", first.Checks["a"].Status, second.Checks["a"].Status)
+	if first.Checks.Get("a").Status != "critical" || second.Checks.Get("a").Status != "passing" {
+		t.Errorf("was %s, is %s", first.Checks.Get("a").Status, second.Checks.Get("a").Status)
 	}
-	if first.Checks["n"] != second.Checks["n"] || first.Services["w"] != second.Services["w"] || first.Runs["a"] != second.Runs["a"] {
+	if first.Checks.Get("n") != second.Checks.Get("n") || first.Services.Get("w") != second.Services.Get("w") || first.Runs.Get("a") != second.Runs.Get("a") {
 		t.Error("an unchanged entry is not the same pointer")
 	}
 	if err := s.do(&messages.DeregisterService{ID: "w"}); err != nil {
 		t.Fatal(err)
 	}
-	if v := s.view(); second.Services["w"] == nil || v.Services["w"] != nil || v.Runs["a"] != nil {
+	if v := s.view(); second.Services.Get("w") == nil || v.Services.Get("w") != nil || v.Runs.Get("a") != nil {
 		t.Error("the old view has changed, or the new one has not")
 	}
 }
@@ -316,7 +315,7 @@ func TestRestoreResults(t *testing.T) {
 	s.restoreResults(nil)
 	s.restoreResults(before)
 	v := s.view()
-	if got, want := summary(v), []string{"-: b=critical", "w: a=passing c=critical"}; !slices.Equal(got, want) || v.Checks["a"].Output != "ok" {
+	if got, want := summary(v), []string{"-: b=critical", "w: a=passing c=critical"}; !slices.Equal(got, want) || v.Checks.Get("a").Output != "ok" {
 		t.Errorf("restored %q, want %q", got, want)
 	}
 }

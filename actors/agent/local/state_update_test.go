@@ -55,7 +55,7 @@ func TestUpdateService(t *testing.T) {
 		must(t, s, result("ttl", wire.HealthPassing, "ok"))
 		must(t, s, update(wire.ServiceUpdate{AddTags: []string{"b", "a", "b"}, SetMeta: map[string]string{"n": "1"}, RemoveMeta: []string{"k"}}))
 		s.wantLabels(t, "updated", "{[a b] map[n:1]} {[a b] map[n:1]}")
-		if c := s.check("ttl"); c.Status != wire.HealthPassing || c.Output != "ok" || len(c.ServiceTags) != 2 || s.view.Load().Tokens["web"] != "registrar" {
+		if c := s.check("ttl"); c.Status != wire.HealthPassing || c.Output != "ok" || len(c.ServiceTags) != 2 || s.view.Load().Tokens.Get("web") != "registrar" {
 			t.Errorf("the check or the token has changed: %+v", c)
 		}
 		s.stop()

@@ -80,7 +80,7 @@ func TestSyncWritesOnceAfterRestart(t *testing.T) {
 				onDisk := func(cfg *Config) { cfg.DataDir = dir }
 				s := newStageOn(t, c, onDisk)
 				must(t, s, r)
-				for id := range s.view.Load().Checks { // the result after a restart
+				for id := range s.view.Load().Checks.All() { // the result after a restart
 					must(t, s, result(id, wire.HealthCritical, ""))
 				}
 				synctest.Wait()
@@ -89,7 +89,7 @@ func TestSyncWritesOnceAfterRestart(t *testing.T) {
 				s = newStageOn(t, c, onDisk)
 				time.Sleep(10 * syncInterval)
 				s.want(t, "after a restart of the agent")
-				if got := len(s.view.Load().Services); got != 1 {
+				if got := s.view.Load().Services.Len(); got != 1 {
 					t.Errorf("after a restart %d services are registered, want 1", got)
 				}
 			})
@@ -129,10 +129,10 @@ func TestViewsAreImmutable(t *testing.T) {
 				case <-stop:
 					return
 				case <-time.After(time.Millisecond):
-					for _, c := range s.view.Load().Checks {
+					for _, c := range s.view.Load().Checks.All() {
 						_ = c.Type + c.Node + c.CheckID
 					}
-					for _, svc := range s.view.Load().Services {
+					for _, svc := range s.view.Load().Services.All() {
 						_ = svc.ID
 					}
 				}
@@ -266,8 +266,8 @@ func TestTagOverride(t *testing.T) {
 			t.Errorf("the catalog's check has the tags %v, want b", got)
 		}
 		v := s.view.Load()
-		if got := v.Services["w"].Tags; !slices.Equal(got, []string{"b"}) || !slices.Equal(v.Checks["c"].ServiceTags, got) {
-			t.Errorf("the view has the tags %v and %v, want b", got, v.Checks["c"].ServiceTags)
+		if got := v.Services.Get("w").Tags; !slices.Equal(got, []string{"b"}) || !slices.Equal(v.Checks.Get("c").ServiceTags, got) {
+			t.Errorf("the view has the tags %v and %v, want b", got, v.Checks.Get("c").ServiceTags)
 		}
 
 		must(t, s, registered("c"))
@@ -316,7 +316,7 @@ func TestTagOverrideOutlivesRegistration(t *testing.T) {
 					if !slices.Equal(got.Tags, []string{tag}) || got.Port != port || !slices.Equal(check.ServiceTags, got.Tags) {
 						t.Errorf("%s: the catalog has the tags %q and %q, port %d; want %q, port %d", when, got.Tags, check.ServiceTags, got.Port, tag, port)
 					}
-					if local := s.view.Load().Services["w"].Tags; !slices.Equal(local, got.Tags) {
+					if local := s.view.Load().Services.Get("w").Tags; !slices.Equal(local, got.Tags) {
 						t.Errorf("%s: the agent has the tags %q", when, local)
 					}
 				}

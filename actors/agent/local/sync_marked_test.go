@@ -30,7 +30,7 @@ func TestMarkedInCatalog(t *testing.T) {
 		if s.service("a") != nil || s.check("ac") != nil || s.check("mark") != nil {
 			t.Error("the service or a check of it is still in the catalog")
 		}
-		if view := s.view.Load(); view.Services["a"] != nil || view.Services["b"] == nil {
+		if view := s.view.Load(); view.Services.Get("a") != nil || view.Services.Get("b") == nil {
 			t.Errorf("the agent has the services %v", view.Services)
 		}
 		mark("b")

@@ -88,7 +88,7 @@ func TestRefusedByACLs(t *testing.T) {
 				t.Errorf("service %s: %q, want %q", id, got, want)
 			}
 		}
-		if got := view.NotInCatalog(view.Checks["c"]); !strings.Contains(got, "ACL not found") {
+		if got := view.NotInCatalog(view.Checks.Get("c")); !strings.Contains(got, "ACL not found") {
 			t.Errorf("the check of a refused service: %q", got)
 		}
 		time.Sleep(time.Minute)
@@ -317,7 +317,7 @@ func TestResults(t *testing.T) {
 				s.want(t, "at the start", "node", "c")
 				for _, r := range tt.results {
 					must(t, s, r)
-					if got := s.view.Load().Checks["c"]; got.Status != r.Status || got.Output != r.Output && !tt.discard {
+					if got := s.view.Load().Checks.Get("c"); got.Status != r.Status || got.Output != r.Output && !tt.discard {
 						t.Errorf("the view has %s %q when the answer arrives", got.Status, got.Output)
 					}
 					synctest.Wait()
@@ -330,7 +330,7 @@ func TestResults(t *testing.T) {
 				s.want(t, "two minutes later, after another sync")
 				time.Sleep(4 * time.Minute)
 				s.want(t, "six minutes later", tt.later...)
-				if len(tt.later) > 0 && s.check("c").Output != s.view.Load().Checks["c"].Output {
+				if len(tt.later) > 0 && s.check("c").Output != s.view.Load().Checks.Get("c").Output {
 					t.Errorf("the catalog has the output %q", s.check("c").Output)
 				}
 			})

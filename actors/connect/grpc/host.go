@@ -34,7 +34,7 @@ func keysOf(snap *proxy.Snapshot) map[string]bool {
 // describe returns the proxy.Machine of a proxy that uses the ports with these keys.
 func (h *Host) describe(view *messages.LocalView, s *wire.NodeService, keys map[string]bool, readable func(service string) bool) *proxy.Machine {
 	host := &proxy.Machine{Claims: map[string][]portclaim.Claim{}, DataDir: h.DataDir, ExclusiveTargets: h.Defaults.Load().GuardSharedRouting}
-	if config := view.Central[s.ID]; config != nil {
+	if config := view.Central.Get(s.ID); config != nil {
 		var defaults wire.ConnectProxyConfig
 		wire.CompleteProxy(&defaults, config)
 		host.AccessLogs = defaults.AccessLogs
@@ -46,11 +46,11 @@ func (h *Host) describe(view *messages.LocalView, s *wire.NodeService, keys map[
 	}
 	foreign := func(c portclaim.Claim) bool { return c.Service != servedBy(s) }
 	for key := range keys {
-		if !slices.ContainsFunc(view.Claims[key], foreign) {
+		if !slices.ContainsFunc(view.Claims.Get(key), foreign) {
 			continue
 		}
-		own := slices.DeleteFunc(slices.Clone(view.Claims[key]), func(c portclaim.Claim) bool { return c.ID != s.ID })
-		for _, c := range view.Claims[key] {
+		own := slices.DeleteFunc(slices.Clone(view.Claims.Get(key)), func(c portclaim.Claim) bool { return c.ID != s.ID })
+		for _, c := range view.Claims.Get(key) {
 			c.SameToken = slices.ContainsFunc(own, c.SharesToken)
 			c.Token, c.EarlierToken = "", ""
 			if foreign(c) && !readable(c.Service) {

@@ -118,7 +118,7 @@ func (s *snapshotSender) updateHost() {
 	view := s.host.Local.Load()
 	s.viewChanged = view.Changed
 	next := s.host.describe(view, s.last.Service, s.keys, func(service string) bool { return s.access.May(acl.ServiceRead(service)) == nil })
-	if before := s.last.Host; before != nil && view.Services[s.last.Service.ID] == nil { // a deregistered proxy keeps its place while it drains
+	if before := s.last.Host; before != nil && view.Services.Get(s.last.Service.ID) == nil { // a deregistered proxy keeps its place while it drains
 		maps.Copy(next.Claims, before.Claims)
 		next.AccessLogs = before.AccessLogs
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
+	"github.com/actor-consul/consul/messages/ordered/orderedtest"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -25,8 +26,8 @@ func TestExposedChecks(t *testing.T) {
 		expect := func(owner string, want ...*wire.CheckType) {
 			view, last := *f.local.Load(), f.change
 			f.change = make(chan struct{})
-			view.Services = map[string]*wire.NodeService{own.ID: own, "web-1": {ID: "web-1", Service: owner}}
-			view.Exposed, view.Changed = map[string][]*wire.CheckType{"web-1": {check}, "web-2": {{}}}, f.change
+			view.Services = orderedtest.Of(map[string]*wire.NodeService{own.ID: own, "web-1": {ID: "web-1", Service: owner}})
+			view.Exposed, view.Changed = orderedtest.Of(map[string][]*wire.CheckType{"web-1": {check}, "web-2": {{}}}), f.change
 			f.local.Publish(&view)
 			close(last)
 			time.Sleep(time.Second)

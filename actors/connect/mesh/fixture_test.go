@@ -274,9 +274,10 @@ func sidecar(upstreams ...string) *wire.NodeService {
 func (f *fixture) publish(token string, services ...*wire.NodeService) {
 	last := f.change
 	f.change = make(chan struct{})
-	view := &messages.LocalView{Changed: f.change, Services: map[string]*wire.NodeService{}, Tokens: map[string]string{}}
+	view := &messages.LocalView{Changed: f.change}
 	for _, s := range services {
-		view.Services[s.ID], view.Tokens[s.ID] = s, token
+		view.Services.Set(s.ID, s)
+		view.Tokens.Set(s.ID, token)
 	}
 	f.local.Publish(view)
 	close(last)

@@ -231,7 +231,7 @@ func (a *meshActor) subscribe(ctx actor.Context, msg *proxy.WatchProxy) {
 		return
 	}
 	key := proxyKey{service: msg.ID, node: msg.Node, token: msg.Token.Reveal(), unregistered: msg.Service}
-	if local := a.cfg.Local.Load(); msg.Service == nil && (msg.Node == "" || msg.Node == a.cfg.Node.Node && local != nil && local.Services[msg.ID] != nil) {
+	if local := a.cfg.Local.Load(); msg.Service == nil && (msg.Node == "" || msg.Node == a.cfg.Node.Node && local != nil && local.Services.Get(msg.ID) != nil) {
 		key.node = ""
 	}
 	c := a.children[key]
@@ -360,13 +360,13 @@ func (a *meshActor) sendRegistration(ctx actor.Context, c *child) {
 	if c.key.node != "" || c.key.unregistered != nil || view == nil {
 		return
 	}
-	service, token := view.Services[c.key.service], cmp.Or(view.Tokens[c.key.service], a.cfg.Tokens.Load().Secret(messages.TokenForRequests))
+	service, token := view.Services.Get(c.key.service), cmp.Or(view.Tokens.Get(c.key.service), a.cfg.Tokens.Load().Secret(messages.TokenForRequests))
 	if service == nil { // a deregistered proxy keeps its configuration
 		return
 	}
 	var checks []*wire.CheckType
-	if of := view.Services[service.Proxy.DestinationServiceID]; of != nil && of.Service == service.Proxy.DestinationServiceName {
-		checks = view.Exposed[of.ID] // the proxy was authorized for the name, and a different service may have taken the ID since
+	if of := view.Services.Get(service.Proxy.DestinationServiceID); of != nil && of.Service == service.Proxy.DestinationServiceName {
+		checks = view.Exposed.Get(of.ID) // the proxy was authorized for the name, and a different service may have taken the ID since
 	}
 	if service == c.service && token == c.token && slices.Equal(checks, c.checks) {
 		return

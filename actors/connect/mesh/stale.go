@@ -95,7 +95,7 @@ func (a *meshActor) checkAges(ctx actor.Context) {
 // mayBeRegistered is true for every proxy in the catalog, which only a probe looks up.
 func (a *meshActor) mayBeRegistered(name proxyName) bool {
 	view := a.cfg.Local.Load()
-	return name.Node != "" || view == nil || view.Services[name.ID] != nil
+	return name.Node != "" || view == nil || view.Services.Get(name.ID) != nil
 }
 
 func (a *meshActor) forget(name proxyName) {

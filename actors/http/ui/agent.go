@@ -28,7 +28,7 @@ type agentView struct {
 		Datacenter, NodeName, Version string
 		Server                        bool
 	}
-	DebugConfig map[string]any
+	DebugConfig map[string]json.RawMessage
 	Stats       struct{ Build map[string]string }
 
 	Maintenance upkeep
@@ -64,7 +64,9 @@ type setting struct{ Name, Value string }
 // Essentials returns the settings that tell most.
 func (v *agentView) Essentials() (all []setting) {
 	for _, e := range essentials {
-		if text := settingText(v.DebugConfig[e[1]]); text != "" {
+		var value any
+		_ = json.Unmarshal(v.DebugConfig[e[1]], &value) // a missing setting is omitted
+		if text := settingText(value); text != "" {
 			all = append(all, setting{e[0], text})
 		}
 	}

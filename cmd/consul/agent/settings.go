@@ -2,8 +2,10 @@ package agent
 
 import (
 	"cmp"
+	"encoding/json"
 	"math"
 	"os"
+	"sync"
 
 	"github.com/actor-consul/consul/actors/agent/certs"
 	"github.com/actor-consul/consul/cmd/consul/cloud/discover"
@@ -30,7 +32,8 @@ func reloadable(rt *config.Runtime, nodeID string) (messages.Reconfigure, error)
 		DNS: rt.DNS,
 		HTTP: messages.HTTPConfig{
 			ResponseHeaders: rt.HTTP.ResponseHeaders, MaxConnsPerClient: rt.Limits.HTTPMaxConnsPerClient, MetricsProxy: rt.MetricsProxy.MetricsProxy,
-			NodeMeta: meta, DebugConfig: debugConfig(rt, nodeID), EnableDebug: rt.EnableDebug,
+			NodeMeta: meta, EnableDebug: rt.EnableDebug,
+			DebugConfig: sync.OnceValues(func() (json.RawMessage, error) { return json.Marshal(debugConfig(rt, nodeID)) }),
 		},
 		TLS:      rt.TLSInForce(),
 		Requests: requestLimits(rt),

@@ -22,14 +22,14 @@ type TimedCheck struct {
 func Timing(view *messages.LocalView, id string, lastPasses map[string]time.Time, now time.Time) (detection, passedAgo time.Duration) {
 	passed, seen := true, map[string]bool{}
 	for due := []string{id}; len(due) > 0; due = due[1:] {
-		switch run := view.Runs[due[0]]; {
+		switch run := view.Runs.Get(due[0]); {
 		case run == nil:
 		case run.Type() != "alias":
 			at, ok := lastPasses[due[0]]
 			detection, passedAgo, passed = max(detection, DetectionTime(run)), max(passedAgo, now.Sub(at), 1), passed && ok
-		case run.AliasService != "" && !seen[run.AliasService] && (run.AliasNode == "" || identity.Equal(run.AliasNode, view.Checks[id].Node)):
+		case run.AliasService != "" && !seen[run.AliasService] && (run.AliasNode == "" || identity.Equal(run.AliasNode, view.Checks.Get(id).Node)):
 			seen[run.AliasService] = true
-			due = append(due, view.ChecksOf[run.AliasService]...)
+			due = append(due, view.ChecksOf.Get(run.AliasService)...)
 		}
 	}
 	if !passed {
