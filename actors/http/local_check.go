@@ -10,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
@@ -49,7 +50,7 @@ func agentChecks(r *request) (*answer, error) {
 			right = acl.ServiceRead(c.ServiceName)
 		}
 		if visible.shows(right) && filter.Match(c) {
-			shown[id] = &servicehealth.TimedCheck{HealthCheck: *withRefusal(view, checkWithTags(c))}
+			shown[id] = &servicehealth.TimedCheck{HealthCheck: *withRefusal(view, render.Check(c))}
 			if r.flag("timing") {
 				shown[id].DetectionTime, shown[id].PassedAgo = servicehealth.Timing(view, id, lastPasses, time.Now())
 			}
