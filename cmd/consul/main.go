@@ -61,6 +61,7 @@ func main() {
 		os.Exit(1)
 	}
 	container.ReapOrphans()
+	cli.DelayGC(args)
 	status := commands.Run(args, os.Stdout, os.Stderr)
 	child.StopAll(childTimeout)
 	os.Exit(status)
