@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/hashicorp/go-memdb"
@@ -159,9 +160,14 @@ func (q *Queries) SessionGet(ws memdb.WatchSet, id string) (uint64, *wire.Sessio
 
 // Sessions returns all sessions, sorted by ID.
 func (q *Queries) Sessions(ws memdb.WatchSet) (uint64, wire.Sessions) {
+	return q.maxIndex(tableSessions), slices.Collect(q.EachSession(ws))
+}
+
+// EachSession yields all sessions, sorted by ID. It fills ws immediately.
+func (q *Queries) EachSession(ws memdb.WatchSet) iter.Seq[*wire.Session] {
 	ch, all := scanWatch[wire.Session](q.tx, tableSessions, byID+prefixOf)
 	watch(ws, ch)
-	return q.maxIndex(tableSessions), slices.Collect(all)
+	return all
 }
 
 // NodeSessions returns the sessions of a node, sorted by ID.

@@ -140,7 +140,7 @@ func (a *sessionActor) becomeLeader(term *leading.Term) {
 	l := &leadership{Term: term, leases: newLeases()}
 	a.leadership = l
 	go watch.State(term.Context(), a.cfg.View, pause, func(view *state.View, ws memdb.WatchSet) watch.Rerun {
-		view.Sessions(ws)
+		view.EachSession(ws)
 		a.self.Tell(&sessionsChanged{l})
 		return watch.OnChange()
 	})
@@ -166,8 +166,7 @@ func (a *sessionActor) sessionsChanged(msg *sessionsChanged) {
 	if msg.leadership != a.leadership {
 		return
 	}
-	_, sessions := a.cfg.View().Sessions(nil)
-	a.leadership.leases.sync(sessions, time.Now())
+	a.leadership.leases.sync(a.cfg.View().EachSession(nil), time.Now())
 	metric.SessionsActive.Set(float64(len(a.leadership.leases.byID)))
 	a.arm()
 }

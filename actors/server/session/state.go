@@ -2,6 +2,7 @@ package session
 
 import (
 	"container/heap"
+	"iter"
 	"slices"
 	"time"
 
@@ -23,32 +24,33 @@ type lease struct {
 	heapIndex int       // -1 while it is not in the heap
 	ending    bool      // the session has expired and can no longer be renewed
 	failures  int       // consecutive failures to end the session
+	synced    uint64    // the last sync that found the session
 }
 
 // leases holds the deadlines of one leadership. The earliest is at the top of the heap.
 type leases struct {
 	byID  map[string]*lease
 	queue queue
+	syncs uint64
 }
 
 func newLeases() *leases { return &leases{byID: map[string]*lease{}} }
 
 // sync adds a lease for each new session, which starts its time, and removes the leases
 // of sessions that no longer exist.
-func (l *leases) sync(sessions wire.Sessions, now time.Time) {
-	present := make(map[string]bool, len(l.byID))
-	for _, s := range sessions {
-		ttl := s.Lease()
-		if ttl <= 0 {
-			continue
-		}
-		present[s.ID] = true
+func (l *leases) sync(sessions iter.Seq[*wire.Session], now time.Time) {
+	l.syncs++
+	for s := range sessions {
 		if l.byID[s.ID] == nil {
-			l.renew(s.ID, ttl, now)
+			if s.TTL == "" || s.Lease() <= 0 { // parsing an empty TTL would allocate an error
+				continue
+			}
+			l.renew(s.ID, s.Lease(), now)
 		}
+		l.byID[s.ID].synced = l.syncs
 	}
-	for id := range l.byID {
-		if !present[id] {
+	for id, s := range l.byID {
+		if s.synced != l.syncs {
 			l.remove(id)
 		}
 	}

@@ -2,6 +2,7 @@ package session
 
 import (
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -15,11 +16,12 @@ var noon = time.Date(2000, 1, 1, 12, 0, 0, 0, time.UTC)
 // at returns the time that many seconds after noon.
 func at(seconds int) time.Time { return noon.Add(time.Duration(seconds) * time.Second) }
 
-func sessions(ttls ...string) (all wire.Sessions) {
+func sessions(ttls ...string) iter.Seq[*wire.Session] {
+	var all wire.Sessions
 	for i, ttl := range ttls {
 		all = append(all, &wire.Session{ID: string(rune('a' + i)), TTL: ttl})
 	}
-	return all
+	return slices.Values(all)
 }
 
 func want(t *testing.T, what string, got []string, ids ...string) {
