@@ -17,10 +17,10 @@ import (
 
 // The routes about peerings with other clusters: https://developer.hashicorp.com/consul/api-docs/peering.
 
-// peerings reads all peerings. It never blocks, as in Consul. Only the leader knows their connections. If that cannot tell, any server
-// says what is stored.
-func (r *request) peerings() ([]wire.ExplainedPeering, *wire.QueryMeta, error) {
-	args, reply := &wire.DCSpecificRequest{Datacenter: r.datacenter()}, new(wire.IndexedPeerings)
+// peerings reads all peerings, or at least the named one. It never blocks, as in Consul. Only the leader knows their connections. If that
+// cannot tell, any server says what is stored.
+func (r *request) peerings(name string) ([]wire.ExplainedPeering, *wire.QueryMeta, error) {
+	args, reply := &wire.DCSpecificRequest{Datacenter: r.datacenter(), PeerName: name}, new(wire.IndexedPeerings)
 	if err := r.checkTenancy(refuseTenancy); err != nil {
 		return nil, nil, err
 	}
@@ -46,7 +46,7 @@ func (r *request) peerings() ([]wire.ExplainedPeering, *wire.QueryMeta, error) {
 }
 
 func peeringList(r *request) (*answer, error) {
-	all, meta, err := r.peerings()
+	all, meta, err := r.peerings("")
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func peeringRead(r *request) (*answer, error) {
 	if r.pathSuffix == "" {
 		return nil, newError(http.StatusBadRequest, "Must specify a name to fetch.")
 	}
-	all, meta, err := r.peerings()
+	all, meta, err := r.peerings(r.pathSuffix)
 	if err != nil {
 		return nil, err
 	}

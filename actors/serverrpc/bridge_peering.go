@@ -116,9 +116,10 @@ func (c *peeringCall) exchangeSecret() ([]byte, error) {
 	return c.write(wire.PeerSecretFormat, &endpoint.PeeringExchangeSecret)
 }
 
-// peerings returns all peerings. A mesh gateway follows what is stored, with stale reads; others learn the state of the connections.
-func (c *peeringCall) peerings() (*wire.PeeringResponse, error) {
-	args, reply := &wire.DCSpecificRequest{QueryOptions: c.options()}, new(wire.IndexedPeerings)
+// peerings returns all peerings, or at least the named one. A mesh gateway follows what is stored, with stale reads; others learn the
+// state of the connections.
+func (c *peeringCall) peerings(name string) (*wire.PeeringResponse, error) {
+	args, reply := &wire.DCSpecificRequest{PeerName: name, QueryOptions: c.options()}, new(wire.IndexedPeerings)
 	err := endpoint.ErrPeeringAtConsul
 	if !args.AllowStale && args.MinQueryIndex == 0 {
 		err = c.invoke(operations.PeeringDescribe, args, reply)
@@ -140,7 +141,7 @@ func (c *peeringCall) list() ([]byte, error) {
 	if err := c.decode(wire.PeeringListFormat, &struct{}{}); err != nil {
 		return nil, err
 	}
-	answer, err := c.peerings()
+	answer, err := c.peerings("")
 	return wire.PeeringsFormat.Marshal(answer), err
 }
 
@@ -149,7 +150,7 @@ func (c *peeringCall) read() ([]byte, error) {
 	if err := c.decode(wire.PeerNameFormat, &args); err != nil {
 		return nil, err
 	}
-	all, err := c.peerings()
+	all, err := c.peerings(args.PeerName)
 	named := slices.DeleteFunc(all.Peerings, func(p *wire.LivePeering) bool { return !identity.Equal(p.Name, args.PeerName) })
 	return wire.PeeringsFormat.Marshal(&wire.PeeringResponse{Peerings: named}), err
 }

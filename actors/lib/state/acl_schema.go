@@ -36,6 +36,7 @@ func aclTables() []tableSchema {
 			unique(bySecret, exact(func(r *wire.ACLToken) []string { return []string{secretKey(r.SecretID)} })),
 			nonUnique(byPolicy, foldEach(func(r *wire.ACLToken) []string { return linkedIDs(r.Policies) })),
 			nonUnique(byRole, foldEach(func(r *wire.ACLToken) []string { return linkedIDs(r.Roles) })),
+			nonUnique(byService, exactEach(identityServices)),
 			nonUnique(byAuthMethod, fold(func(r *wire.ACLToken) []string { return optional(r.AuthMethod) })),
 			nonUnique(byLocality, exact(func(r *wire.ACLToken) []string { return []string{locality(r.Local)} })),
 			nonUnique(byExpiration, exact(expirationKey))),
@@ -68,6 +69,15 @@ func linkedIDs(links []wire.ACLLink) (ids []string) {
 		ids = append(ids, l.ID)
 	}
 	return ids
+}
+
+func identityServices(t *wire.ACLToken) (names []string) {
+	for _, s := range t.ServiceIdentities {
+		if s != nil {
+			names = append(names, s.ServiceName)
+		}
+	}
+	return names
 }
 
 func locality(local bool) string {

@@ -172,10 +172,11 @@ func sameSlice(a, b []wire.ACLLink) bool {
 	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
-// ACLTokenFilter selects tokens. At most one of Policy, Role and AuthMethod is set.
+// ACLTokenFilter selects tokens. At most one of Policy, Role, AuthMethod and Service is set.
 type ACLTokenFilter struct {
 	Local, Global            bool // equal: tokens of both localities
 	Policy, Role, AuthMethod string
+	Service                  string // the name in a service identity
 }
 
 // ACLTokens returns the tokens that match the filter, sorted by accessor if the filter has only
@@ -189,6 +190,8 @@ func (q *Queries) ACLTokens(ws memdb.WatchSet, f ACLTokenFilter) (uint64, []*wir
 		index, args = byRole, []string{f.Role}
 	case f.AuthMethod != "":
 		index, args = byAuthMethod, []string{f.AuthMethod}
+	case f.Service != "":
+		index, args = byService, []string{f.Service}
 	case f.Local != f.Global:
 		index, args = byLocality, []string{locality(f.Local)}
 	}

@@ -39,6 +39,19 @@ func (q *Queries) Peerings(ws memdb.WatchSet) (uint64, []*wire.Peering) {
 	return index, all
 }
 
+// PeeringsNamed is like Peerings, but returns only the peering with a name, unless the name is empty.
+func (q *Queries) PeeringsNamed(ws memdb.WatchSet, name string) (index uint64, found []*wire.Peering) {
+	if name == "" {
+		return q.Peerings(ws)
+	}
+	if p := q.PeeringNamed(name); p != nil {
+		found = append(found, p)
+	}
+	ch, _ := scanWatch[peerRow](q.tx, tablePeerings, byID+prefixOf, wire.PeeringWriteType.String(), "")
+	watch(ws, ch)
+	return max(q.maxIndex(tablePeerings), 1), found
+}
+
 // Peering returns the peering with an ID, or nil.
 func (q *Queries) Peering(id string) *wire.Peering {
 	return recordOf[wire.Peering](q.peerRow(wire.PeeringWriteType, id))

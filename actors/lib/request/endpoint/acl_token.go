@@ -70,7 +70,7 @@ func aclTokenList(env *Env, args *wire.ACLTokenListRequest, reply *wire.ACLToken
 		return errTokenFilters
 	}
 	filter := state.ACLTokenFilter{
-		Local: args.IncludeLocal, Global: args.IncludeGlobal, Policy: args.Policy, Role: args.Role, AuthMethod: args.AuthMethod,
+		Local: args.IncludeLocal, Global: args.IncludeGlobal, Policy: args.Policy, Role: args.Role, AuthMethod: args.AuthMethod, Service: args.ServiceName,
 	}
 	// Consul's clients send IDs; people write names.
 	if p := env.View.ACLPolicyByName(nil, args.Policy); p != nil {
@@ -82,20 +82,11 @@ func aclTokenList(env *Env, args *wire.ACLTokenListRequest, reply *wire.ACLToken
 	index, tokens := env.View.ACLTokens(env.Watch, filter)
 	reply.Index, reply.Tokens = index, []*wire.ACLToken{}
 	for _, t := range tokens {
-		if !t.Expired(env.Now) && (args.ServiceName == "" || hasServiceIdentity(t, args.ServiceName)) {
+		if !t.Expired(env.Now) {
 			reply.Tokens = append(reply.Tokens, shownToken(env, t))
 		}
 	}
 	return nil
-}
-
-func hasServiceIdentity(t *wire.ACLToken, service string) bool {
-	for _, s := range t.ServiceIdentities {
-		if s.ServiceName == service {
-			return true
-		}
-	}
-	return false
 }
 
 // ACLTokenBatchRead returns tokens by their accessors, for a datacenter that copies them. Expired

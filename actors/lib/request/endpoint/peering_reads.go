@@ -11,7 +11,7 @@ import (
 
 // The peering reads. Consul servers have no "Peering." RPC methods; they offer the equivalents over gRPC.
 var (
-	// PeeringList returns the stored peerings, without the leader's stream statuses.
+	// PeeringList returns the stored peerings, without the leader's stream statuses. PeerName selects one; servers of 0.9.0 ignore it.
 	PeeringList = Read[wire.DCSpecificRequest, wire.IndexedPeerings]{"Peering.List", AnyDC, peeringList}
 	// PeeringServers returns the addresses of peers' servers, for mesh gateways.
 	PeeringServers = Read[wire.DCSpecificRequest, wire.IndexedPeerServers]{"Peering.Servers", AnyDC, peeringServers}
@@ -33,11 +33,11 @@ func importedServices(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedPe
 	return nil
 }
 
-func peeringList(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedPeerings) error {
+func peeringList(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedPeerings) error {
 	if err := env.may(acl.PeeringRead); err != nil {
 		return err
 	}
-	index, all := env.View.Peerings(env.Watch)
+	index, all := env.View.PeeringsNamed(env.Watch, args.PeerName)
 	reply.Index, reply.ManualAddresses = index, map[string][]string{}
 	for _, p := range all {
 		reply.Peerings, reply.ManualAddresses[p.ID] = append(reply.Peerings, p.Shown()), p.ManualServerAddresses
