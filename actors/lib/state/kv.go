@@ -265,28 +265,35 @@ func (q *Queries) KVSGet(ws memdb.WatchSet, key string) (uint64, *wire.DirEntry)
 // KVSList returns all keys with a prefix, in order. The index is that of the last change
 // to any of them, including deletions.
 func (q *Queries) KVSList(ws memdb.WatchSet, prefix string) (uint64, wire.DirEntries) {
+	var entries wire.DirEntries
+	idx := q.eachKey(ws, prefix, func(e *wire.DirEntry) { entries = append(entries, e) })
+	return idx, entries
+}
+
+// eachKey visits the keys of KVSList, and returns its index.
+func (q *Queries) eachKey(ws memdb.WatchSet, prefix string, visit func(*wire.DirEntry)) uint64 {
 	ch, all := scanWatch[wire.DirEntry](q.tx, tableKVs, byID+prefixOf, prefix)
 	watch(ws, ch)
-	entries := slices.Collect(all)
-	var idx uint64
+	idx, empty := uint64(0), true
+	for e := range all {
+		visit(e)
+		idx, empty = max(idx, e.ModifyIndex), false
+	}
 	if prefix != "" {
-		for _, e := range entries {
-			idx = max(idx, e.ModifyIndex)
-		}
 		for tombstone := range scan[Tombstone](q.tx, tableTombstones, byID+prefixOf, prefix) {
 			idx = max(idx, tombstone.Index)
 		}
-		if len(entries) == 0 {
+		if empty {
 			idx = max(idx, q.treeDeletion(prefix))
 			if cleared := first[lastChange](q.tx, tableLastChanges, byID, string(clearedKeys), ""); cleared != nil && cleared.Index > idx {
 				idx = 0 // the tombstones are older than the deletion
 			}
 		}
 	}
-	if idx == 0 {
+	if idx == 0 || prefix == "" {
 		idx = q.maxIndex(tableKVs, tableTombstones)
 	}
-	return idx, entries
+	return idx
 }
 
 // KeysIndex returns the index of the last write of a key.
@@ -352,9 +359,8 @@ func (q *Queries) LastTreeDeletion(prefix string) uint64 {
 // separator, each name is cut after the first separator that follows the prefix, and
 // duplicates are removed.
 func (q *Queries) KVSListKeys(ws memdb.WatchSet, prefix, separator string) (uint64, []string) {
-	idx, entries := q.KVSList(ws, prefix)
 	var keys []string
-	for _, e := range entries {
+	idx := q.eachKey(ws, prefix, func(e *wire.DirEntry) {
 		key := e.Key
 		if separator != "" {
 			if i := strings.Index(key[len(prefix):], separator); i >= 0 {
@@ -364,6 +370,6 @@ func (q *Queries) KVSListKeys(ws memdb.WatchSet, prefix, separator string) (uint
 		if len(keys) == 0 || keys[len(keys)-1] != key {
 			keys = append(keys, key)
 		}
-	}
+	})
 	return idx, keys
 }
