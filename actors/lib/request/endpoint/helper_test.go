@@ -72,7 +72,7 @@ func (a allowOnly) Allows(r acl.Right) bool {
 	case acl.ACLResource:
 		return a["acl"]
 	default:
-		return a[r.Name]
+		return a[r.Name] && r.Access != acl.ReadPrefix // a name does not cover the keys below it
 	}
 }
 
