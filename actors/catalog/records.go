@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 	"sync"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -53,7 +53,7 @@ type record struct {
 // decodeBatches decodes the records that r has after the header. The caller must call stop,
 // which ends the goroutines.
 func decodeBatches(r io.Reader, to *state.Restorer) (batches <-chan *batch, stop func()) {
-	all, stopped := make(chan *batch, runtime.GOMAXPROCS(0)), make(chan struct{})
+	all, stopped := make(chan *batch, threads.Max()), make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() {
 		defer close(all)

@@ -8,6 +8,7 @@ import (
 	"runtime"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 )
 
 // socketSet has the sockets of one address: one for TCP, and one or more for UDP at the
@@ -96,7 +97,7 @@ const sendBuffer = 1 << 17
 // opened without sharing, to make sure that the port is free.
 func openUDP(addr string) ([]net.PacketConn, error) {
 	exclusive, err := net.ListenPacket("udp", addr)
-	n := min(runtime.GOMAXPROCS(0), maxReaders)
+	n := min(threads.Max(), maxReaders)
 	if err != nil {
 		return nil, err
 	}

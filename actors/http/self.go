@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/serf/coordinate"
 
 	"github.com/actor-consul/consul/actors/lib/mesh"
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -110,7 +111,7 @@ func stats(cfg *Config) map[string]map[string]string {
 			"arch":       runtime.GOARCH,
 			"cpu_count":  strconv.Itoa(runtime.NumCPU()),
 			"goroutines": strconv.Itoa(runtime.NumGoroutine()),
-			"max_procs":  strconv.Itoa(runtime.GOMAXPROCS(0)),
+			"max_procs":  strconv.Itoa(threads.Max()),
 			"os":         runtime.GOOS,
 			"version":    runtime.Version(),
 		},

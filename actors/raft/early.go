@@ -5,6 +5,8 @@ import (
 	"sync"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 )
 
 // earlySender sends new entries to followers while the leader writes them to its own disk, so that a write waits for one sync
@@ -55,6 +57,7 @@ func (s *earlySender) offer(entries []*raft.Log, commitIndex uint64) {
 		case next.done == nil && next.request.PrevLogEntry+1 == entries[0].Index:
 			next.request.Entries, next.request.LeaderCommitIndex = entries, commitIndex
 			next.done = make(chan struct{})
+			threads.Need() // the sync blocks this thread
 			s.start(func() {
 				defer close(next.done)
 				next.err = s.send(id, next.target, &next.request, &next.response)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/actor-consul/consul/actors/lib/rules/defaults"
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -113,7 +114,7 @@ func runtimeStats() map[string]string {
 		"os":         runtime.GOOS,
 		"arch":       runtime.GOARCH,
 		"version":    runtime.Version(),
-		"max_procs":  strconv.Itoa(runtime.GOMAXPROCS(0)),
+		"max_procs":  strconv.Itoa(threads.Max()),
 		"goroutines": strconv.Itoa(runtime.NumGoroutine()),
 		"cpu_count":  strconv.Itoa(runtime.NumCPU()),
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"reflect"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/rules/peerset"
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -45,7 +45,7 @@ func methods(cfg Config) map[string]*method {
 			return callerOf(cfg, args).Sharing(share).AnswerForAgent(ctx, m, args, reply)
 		}}
 	}
-	all[endpoint.ReplicaChanges.Name()].await = paceReplicas(cfg, newTurns(runtime.GOMAXPROCS(0)))
+	all[endpoint.ReplicaChanges.Name()].await = paceReplicas(cfg, newTurns(threads.Max()))
 	for _, m := range []*method{
 		newLocalMethod(local, "Status.Ping", acl.Anyone, local.ping),
 		// Servers send no tokens to each other. Their certificates identify them.

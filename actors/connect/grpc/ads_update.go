@@ -2,7 +2,6 @@ package grpc
 
 import (
 	"errors"
-	"runtime"
 	"time"
 
 	"go.uber.org/zap"
@@ -13,6 +12,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/mesh/proxy"
 	"github.com/actor-consul/consul/actors/lib/util/backoff"
 	"github.com/actor-consul/consul/actors/lib/util/metric"
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -26,7 +26,7 @@ const (
 // buildSlots is a semaphore that limits how many configurations are built concurrently.
 type buildSlots chan struct{}
 
-func newBuildSlots() buildSlots { return make(buildSlots, max(runtime.GOMAXPROCS(0)-spareCores, 1)) }
+func newBuildSlots() buildSlots { return make(buildSlots, max(threads.Max()-spareCores, 1)) }
 
 // update applies an update from the mesh actor.
 func (p *envoyStream) update(u proxy.Update) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/KimMachineGun/automemlimit/memlimit"
 	"go.uber.org/zap"
 
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/supervisor"
@@ -65,6 +66,7 @@ func run(flags *config.FlagValues, ui *cli.Console, signals *signals) (err error
 	logRestrictedRPC(log.Named("agent"), rt)
 	manager.ready()
 	time.AfterFunc(settleTime, releaseProgram)
+	go threads.Tune(context.Background(), processCPUTime)
 	go in.given.follow(agent)
 	go manager.signsOfLife(agent, log.Named("agent"))
 	return handleSignals(agent, signals, signalOptions{

@@ -4,9 +4,9 @@ import (
 	"context"
 	"os"
 	"runtime"
-	"runtime/metrics"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
@@ -31,7 +31,7 @@ type proxyLoad struct {
 
 // TuneProxyThreads adapts GOMAXPROCS to the load until ctx is done. It does nothing if the environment sets GOMAXPROCS.
 func TuneProxyThreads(ctx context.Context, http2Requests func() int64) {
-	tuneThreads(ctx, func() proxyLoad { return proxyLoad{processCPUTime(), http2Requests(), runnableGoroutines()} })
+	tuneThreads(ctx, func() proxyLoad { return proxyLoad{processCPUTime(), http2Requests(), threads.Runnable()} })
 }
 
 func tuneThreads(ctx context.Context, measure func() proxyLoad) {
@@ -60,10 +60,4 @@ func tuneThreads(ctx context.Context, measure func() proxyLoad) {
 			runtime.SetDefaultGOMAXPROCS() // follows the container's CPU limit, also when that changes
 		}
 	}
-}
-
-func runnableGoroutines() uint64 {
-	s := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
-	metrics.Read(s)
-	return s[0].Value.Uint64()
 }

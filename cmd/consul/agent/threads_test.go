@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 )
 
@@ -73,11 +74,11 @@ func TestLoadIsMeasured(t *testing.T) {
 	}
 	for deadline := time.Now().Add(time.Minute); ; runtime.Gosched() {
 		used := processCPUTime()
-		if (used > before || runtime.GOOS == "windows") && runnableGoroutines() > busyRunnable {
+		if (used > before || runtime.GOOS == "windows") && threads.Runnable() > busyRunnable {
 			break
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("measured %s of CPU time and %d runnable goroutines", used-before, runnableGoroutines())
+			t.Fatalf("measured %s of CPU time and %d runnable goroutines", used-before, threads.Runnable())
 		}
 	}
 }

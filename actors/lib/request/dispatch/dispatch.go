@@ -50,7 +50,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"reflect"
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -67,6 +66,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/quota"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/statusrpc"
@@ -221,7 +221,7 @@ func New(cfg Config) *Invoker {
 		cfg.Rights = acl.Unrestricted
 	}
 	inv := &Invoker{cfg: cfg, meter: fair.NewMeter(), confirmations: newConfirmations(), lastReplies: newLastReplies(cfg.Logger)}
-	inv.scheduler = fair.NewScheduler(runtime.GOMAXPROCS(0), inv.meter, cfg.Refusals)
+	inv.scheduler = fair.NewScheduler(threads.Max(), inv.meter, cfg.Refusals)
 	inv.agent = Agent{
 		Datacenter: cfg.Datacenter, Client: cfg.Client, ACL: cfg.ACL, View: cfg.View, Raft: cfg.Status, LAN: cfg.LAN,
 		Quotas: inv.Quotas, Meter: inv.meter, Refusals: cfg.Refusals,

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/actor-consul/consul/actors/lib/util/threads"
 )
 
 // Estimates of the work that happens outside of turns: in the kernel, in TLS and in Raft.
@@ -204,6 +206,7 @@ func (r *Request) Yield() {
 	a, now := r.account, r.scheduler.now()
 	r.measured.Add(int64(now - t.began))
 	a.charge(now, now-t.began)
+	threads.Worked(now - t.began)
 	if a.owed.Load() < int64(minPause) {
 		a.cpu.release(t.permit)
 		return
