@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/request/fair"
 )
 
@@ -30,7 +31,10 @@ const identifyTimeout = 250 * time.Millisecond
 func (r *request) identify() {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // clients at a unix socket have no address, and count as one
 	r.address = from.Addr().Unmap()
-	r.owner = r.api.cfg.Invoker.AwaitAccessor(r.api.secretFor(r.tokenOfHeaders()), identifyTimeout)
+	inv, secret := r.api.cfg.Invoker, r.api.secretFor(r.tokenOfHeaders())
+	if r.Method != http.MethodGet || !inv.SkipsLookup(secret, r.address) || transport.InExcess(r.Request) {
+		r.owner = inv.AwaitAccessor(secret, identifyTimeout)
+	}
 }
 
 // beginShare starts to schedule and count the request. api.finish ends that.
