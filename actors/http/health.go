@@ -43,7 +43,8 @@ var (
 	}.list()
 
 	healthService = query[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{
-		plainErrors: true, read: endpoint.HealthServiceNodes, args: serviceArgs, agentCache: true, cacheable: true, encodingName: instancesEncoding,
+		plainErrors: true, read: endpoint.HealthServiceNodes, args: serviceArgs, agentCache: true, cacheable: true,
+		health: healthFilter, encodingName: instancesEncoding,
 	}.list()
 )
 

@@ -40,7 +40,7 @@ var (
 			if len(reply.Keys) == 0 && r.pathSuffix != "" {
 				return &answer{status: http.StatusNotFound}, nil
 			}
-			return showList(r, reply)
+			return listAnswer(reply, wire.HealthFilterNone), nil
 		},
 	}.list()
 
@@ -103,7 +103,7 @@ func showEntries(r *request, reply *wire.IndexedDirEntries) (*answer, error) {
 			header: http.Header{"Content-Security-Policy": {"sandbox"}},
 		}, nil
 	}
-	return showList(r, reply)
+	return listAnswer(reply, wire.HealthFilterNone), nil
 }
 
 // entriesEncoding names the encoding that showEntries makes for one key.

@@ -33,7 +33,8 @@ var (
 	}.handle
 
 	healthConnect = query[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{
-		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true, encodingName: instancesEncoding,
+		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true,
+		health: healthFilter, encodingName: instancesEncoding,
 		args: func(r *request, args *wire.ServiceSpecificRequest) error {
 			args.Connect = true
 			return serviceArgs(r, args)
@@ -41,7 +42,8 @@ var (
 	}.list()
 
 	healthIngress = query[wire.ServiceSpecificRequest, wire.IndexedCheckServiceNodes]{
-		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true, encodingName: instancesEncoding,
+		plainErrors: true, read: endpoint.HealthServiceNodes, agentCache: true, cacheable: true,
+		health: healthFilter, encodingName: instancesEncoding,
 		args: func(r *request, args *wire.ServiceSpecificRequest) error {
 			args.Ingress = true
 			return serviceArgs(r, args)

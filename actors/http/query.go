@@ -29,6 +29,8 @@ type query[A, R any] struct {
 	encodingName func(*request) string
 	// cacheable says that the answer is kept for later requests that do not block.
 	cacheable bool
+	// health selects the service instances of a list. Optional.
+	health func(*request) wire.HealthFilterType
 
 	tenancy             tenancyRule
 	noConsistencyHeader bool // leave out X-Consul-Effective-Consistency, as Consul does here
@@ -50,17 +52,22 @@ const (
 // list returns the handler of a query that responds with render.List of its reply. A server may encode that list, unless it is empty,
 // and show is then skipped. show is optional.
 func (q query[A, R]) list() handler {
-	if q.acceptsJSON = true; q.show == nil {
-		q.show = showList[R]
+	if q.acceptsJSON = true; q.health == nil {
+		q.health = func(*request) wire.HealthFilterType { return wire.HealthFilterNone }
+	}
+	if q.show == nil {
+		q.show = func(r *request, reply *R) (*answer, error) {
+			return listAnswer(any(reply).(wire.Reply), q.health(r)), nil
+		}
 	}
 	return q.handle
 }
 
-func showList[R any](r *request, reply *R) (*answer, error) {
-	if list := render.List(any(reply).(wire.Reply), healthFilter(r)); list != nil {
-		return jsonAnswer(list), nil
+func listAnswer(reply wire.Reply, health wire.HealthFilterType) *answer {
+	if list := render.List(reply, health); list != nil {
+		return jsonAnswer(list)
 	}
-	return jsonAnswer([]struct{}{}), nil
+	return jsonAnswer([]struct{}{})
 }
 
 // handle answers a request. It is a handler.
@@ -75,7 +82,7 @@ func (q query[A, R]) handle(r *request) (*answer, error) {
 	}
 	translates := r.api.cfg.TranslateWANAddrs && r.datacenter() != r.api.cfg.Facts.Datacenter
 	if q.acceptsJSON && !translates && !opts.UseCache { // ?cached keeps the decoded reply for an outage
-		opts.AcceptsJSON, opts.JSONHealthFilter = true, healthFilter(r)
+		opts.AcceptsJSON, opts.JSONHealthFilter = true, q.health(r)
 	}
 	if err := q.args(r, args); err != nil {
 		return nil, err
