@@ -28,27 +28,30 @@ const (
 	maxHeap = 256 << 20
 )
 
-var process = tuner{needed: make(chan struct{}, 1)}
-
-type tuner struct {
-	needed chan struct{}
+var (
+	needed = make(chan struct{}, 1)
 	all    atomic.Int64 // GOMAXPROCS before the last reduction
 	single atomic.Bool
 	steps  atomic.Uint64
-}
+)
 
 // Max returns how many threads can run Go code under load. Use it instead of runtime.GOMAXPROCS to size a pool or a limit.
-func Max() int { return max(runtime.GOMAXPROCS(0), int(process.all.Load())) }
+func Max() int { return max(runtime.GOMAXPROCS(0), int(all.Load())) }
 
 // Need requests all threads for at least a second. It does not wait.
-func Need() { process.need() }
+func Need() {
+	select {
+	case needed <- struct{}{}:
+	default:
+	}
+}
 
 // Worked records the duration of one step of a request, and requests all threads if other work may have waited for it.
-func Worked(d time.Duration) { process.worked(d) }
-
-// Tune adapts GOMAXPROCS until ctx is done. cpu returns the process's CPU time, or 0 if that is unknown. Tune does nothing if the
-// environment sets GOMAXPROCS.
-func Tune(ctx context.Context, cpu func() time.Duration) { process.tune(ctx, cpu) }
+func Worked(d time.Duration) {
+	if d >= longWork || single.Load() && steps.Add(1)%checkEvery == 0 && Runnable() >= maxRunnable {
+		Need()
+	}
+}
 
 // Runnable returns how many goroutines are waiting for a thread.
 func Runnable() uint64 { return readMetric("/sched/goroutines/runnable:goroutines") }
@@ -59,58 +62,46 @@ func readMetric(name string) uint64 {
 	return s[0].Value.Uint64()
 }
 
-func (t *tuner) need() {
-	select {
-	case t.needed <- struct{}{}:
-	default:
-	}
-}
-
-func (t *tuner) worked(d time.Duration) {
-	if d >= longWork || t.single.Load() && t.steps.Add(1)%checkEvery == 0 && Runnable() >= maxRunnable {
-		t.need()
-	}
-}
-
-func (t *tuner) tune(ctx context.Context, cpu func() time.Duration) {
+// Tune adapts GOMAXPROCS until ctx is done, unless the environment sets it. cpu returns the process's CPU time, or 0 if that is unknown.
+func Tune(ctx context.Context, cpu func() time.Duration) {
 	if os.Getenv("GOMAXPROCS") != "" {
 		return
 	}
-	defer t.setSingle(false)
-	for calm := 0; ctx.Err() == nil; t.setSingle(calm >= calmIntervals) {
-		if calm++; !t.staysCalm(ctx, cpu) {
+	defer setSingle(false)
+	for calm := 0; ctx.Err() == nil; setSingle(calm >= calmIntervals) {
+		if calm++; !staysCalm(ctx, cpu) {
 			calm = 0
 		}
 	}
 }
 
-// staysCalm waits for one interval, and reports whether one thread was enough. On one thread, a call of need ends the wait.
-func (t *tuner) staysCalm(ctx context.Context, cpu func() time.Duration) bool {
-	var needed <-chan struct{}
-	if t.single.Load() {
-		needed = t.needed
+// staysCalm waits for one interval, and reports whether one thread was enough. On one thread, a call of Need ends the wait.
+func staysCalm(ctx context.Context, cpu func() time.Duration) bool {
+	var interrupt <-chan struct{}
+	if single.Load() {
+		interrupt = needed
 	}
 	before, began := cpu(), time.Now()
 	select {
 	case <-time.After(tick.AlignFine(interval)):
-	case <-needed:
+	case <-interrupt:
 		return false
 	case <-ctx.Done():
 		return false
 	}
 	select {
-	case <-t.needed:
+	case <-needed:
 		return false
 	default:
 		return before > 0 && (cpu()-before).Seconds() < busyCores*time.Since(began).Seconds() && readMetric("/gc/heap/live:bytes") < maxHeap
 	}
 }
 
-func (t *tuner) setSingle(single bool) {
+func setSingle(want bool) {
 	switch {
-	case t.single.Swap(single) == single:
-	case single:
-		t.all.Store(int64(runtime.GOMAXPROCS(0)))
+	case single.Swap(want) == want:
+	case want:
+		all.Store(int64(runtime.GOMAXPROCS(0)))
 		runtime.GOMAXPROCS(1)
 	default:
 		runtime.SetDefaultGOMAXPROCS() // follows the container's CPU limit, also when that changes

@@ -11,7 +11,7 @@ import (
 func TestThreadsFollowTheLoad(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	runtime.SetDefaultGOMAXPROCS()
-	all := runtime.GOMAXPROCS(0)
+	cores := runtime.GOMAXPROCS(0)
 	for name, tt := range map[string]struct {
 		env    string
 		scale  float64 // of the CPU time
@@ -21,8 +21,8 @@ func TestThreadsFollowTheLoad(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var cpu atomic.Int64
 			cpu.Store(int64(tt.scale))
-			tuner := &tuner{needed: make(chan struct{}, 1)}
-			go tuner.tune(t.Context(), func() time.Duration { return time.Duration(cpu.Load()) })
+			needed = make(chan struct{}, 1) // virtual time requires a channel of its own bubble
+			go Tune(t.Context(), func() time.Duration { return time.Duration(cpu.Load()) })
 			for _, step := range []struct {
 				name      string
 				work      time.Duration // of one step, before the intervals
@@ -41,19 +41,19 @@ func TestThreadsFollowTheLoad(t *testing.T) {
 				{"lasting load", 0, 0.4, 30, false},
 				{"the load", 0, 0.01, calmIntervals, true},
 			} {
-				tuner.worked(step.work)
+				Worked(step.work)
 				synctest.Wait()
 				for range step.intervals {
 					cpu.Add(int64(tt.scale * step.cores * float64(interval)))
 					time.Sleep(interval)
 					synctest.Wait()
 				}
-				want, single := all, step.single && tt.adapts
-				if single {
+				want, one := cores, step.single && tt.adapts
+				if one {
 					want = 1
 				}
-				if got := runtime.GOMAXPROCS(0); got != want || tuner.single.Load() != single || single && tuner.all.Load() != int64(all) {
-					t.Errorf("%s: %d of %d threads after %s, want %d of %d", name, got, tuner.all.Load(), step.name, want, all)
+				if got := runtime.GOMAXPROCS(0); got != want || single.Load() != one || one && all.Load() != int64(cores) {
+					t.Errorf("%s: %d of %d threads after %s, want %d of %d", name, got, all.Load(), step.name, want, cores)
 				}
 			}
 		})
@@ -62,8 +62,9 @@ func TestThreadsFollowTheLoad(t *testing.T) {
 
 func TestBacklogNeedsThreads(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	tuner := &tuner{needed: make(chan struct{}, 1)}
-	tuner.single.Store(true)
+	needed = make(chan struct{}, 1)
+	single.Store(true)
+	defer single.Store(false)
 	for range 4 * maxRunnable {
 		go func() {
 			for t.Context().Err() == nil {
@@ -72,18 +73,18 @@ func TestBacklogNeedsThreads(t *testing.T) {
 		}()
 	}
 	for range checkEvery {
-		tuner.worked(0)
+		Worked(0)
 	}
-	if len(tuner.needed) == 0 {
+	if len(needed) == 0 {
 		t.Errorf("%d goroutines are waiting, but no threads were requested", Runnable())
 	}
 }
 
 func TestMaxIgnoresTheReduction(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8))
-	defer process.all.Store(0)
-	process.setSingle(true)
-	defer process.setSingle(false)
+	defer all.Store(0)
+	setSingle(true)
+	defer setSingle(false)
 	if Max() != 8 || runtime.GOMAXPROCS(0) != 1 {
 		t.Errorf("Max is %d with %d threads, want 8 with 1", Max(), runtime.GOMAXPROCS(0))
 	}
