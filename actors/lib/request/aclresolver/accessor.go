@@ -44,8 +44,8 @@ func (r *Resolver) FirstUse(secret string) bool {
 	return !seen
 }
 
-// lastKnown returns the grant that the servers last reported for a token, possibly without its Rights. If there is none, it may start
-// a lookup, which closes done.
+// lastKnown returns the permissions that the servers last reported for a token. If there are none, it may start a lookup, which
+// closes done.
 func (r *Resolver) lastKnown(secret string) (_ acl.Rights, done <-chan struct{}) {
 	t, ok := r.remoteTokens.get(secret)
 	if !ok {
@@ -57,9 +57,6 @@ func (r *Resolver) lastKnown(secret string) (_ acl.Rights, done <-chan struct{})
 		r.lookups.Add(1)
 		r.startLookup(secret, t, func() { r.lookups.Add(-1) })
 		done = t.reading.done
-	}
-	if token, ok := t.rights.(*uncompiled); ok {
-		return &token.Grant, done
 	}
 	return t.rights, done
 }

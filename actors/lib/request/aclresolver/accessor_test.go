@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -38,35 +37,6 @@ func TestAccessorWaitsOnlyOnRequest(t *testing.T) {
 		}
 		if got := r.Accessor("new", time.Minute); got != "accessor" {
 			t.Errorf("a caller that waits gets %q", got)
-		}
-	})
-}
-
-func TestRulesAreCompiledForTheFirstLocalDecision(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var down atomic.Bool
-		r := New(Config{
-			Enabled: true, Datacenter: "dc1", Tokens: new(messages.Published[messages.AgentTokens]),
-			Remote: &Remote{DownPolicy: "extend-cache", Read: func(context.Context, *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
-				if down.Load() {
-					return nil, wire.ErrNoServers
-				}
-				reply := &wire.ACLTokenResponse{Token: &wire.ACLToken{AccessorID: "accessor"}}
-				reply.ExpandedPolicies = []*wire.ACLPolicy{{Name: "app", Rules: `key_prefix "app/" { policy = "read" }`}}
-				return reply, nil
-			}},
-		})
-		if got := r.Accessor("secret", time.Minute); got != "accessor" || r.rules.count.Load() != 0 {
-			t.Errorf("accessor %q after compiling %d rule sets", got, r.rules.count.Load())
-		}
-		down.Store(true)
-		time.Sleep(time.Hour)
-		rights := r.Rights(acl.Token("secret"))
-		if !rights.Allows(acl.KeyRead("app/a")) || rights.Allows(acl.KeyRead("other")) {
-			t.Errorf("during an outage, the token has %#v instead of its cached rules", rights)
-		}
-		if got := r.Accessor("secret", 0); got != "accessor" {
-			t.Errorf("accessor %q after the first decision", got)
 		}
 	})
 }

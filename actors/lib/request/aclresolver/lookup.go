@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
@@ -80,7 +79,6 @@ func (r *Resolver) startLookup(secret string, t *remoteToken, finished func()) {
 	l := &lookup{done: make(chan struct{}), stalled: sync.OnceValue(func() bool { return r.pingIfSlow(running, began) })}
 	t.reading, t.asked = l, began
 	go func() {
-		listener.GrowStack[listener.Stack16KiB]()
 		l.answered = r.readRemote(secret, t)
 		cancel()
 		finished()

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-	"unique"
 
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
@@ -113,9 +112,6 @@ func (r *Resolver) newToken(secret string) *remoteToken {
 
 // remoteRights returns the rights that follow from the last answer. The caller holds the lock of t.
 func (r *Resolver) remoteRights(t *remoteToken) acl.Rights {
-	if token, ok := t.rights.(*uncompiled); ok {
-		t.rights = r.compileToken(token, t.options)
-	}
 	age := wallclock.Since(t.at)
 	switch {
 	case t.missing != nil:
@@ -216,34 +212,18 @@ func identitiesOf(reply *wire.ACLTokenResponse) []*wire.ACLIdentities {
 	return identities
 }
 
-// uncompiled stands for the permissions of a token whose requests have all been forwarded. Those need only its accessor ID, so its
-// rules are not parsed yet. Tokens share the text of equal rules.
-type uncompiled struct {
-	acl.Grant // without Rights
-	rules     []unique.Handle[named]
-}
-
 // confirm stores the permissions of a token that a server has returned. The caller holds the lock of t.
 func (r *Resolver) confirm(secret string, t *remoteToken, reply *wire.ACLTokenResponse) {
-	token := &uncompiled{Grant: acl.Grant{Accessor: reply.Token.AccessorID, Local: reply.Token.Local, Anonymous: secret == wire.ACLTokenAnonymousSecret}}
-	for _, rules := range r.rulesInEffect(reply.ExpandedPolicies, identitiesOf(reply)) {
-		token.rules = append(token.rules, unique.Make(rules))
-	}
-	was, inUse := t.rights.(*acl.Grant)
-	t.rights, t.missing, t.options, t.confirmed, t.doubted = token, nil, r.options(), time.Now(), false
-	if inUse { // unchanged rules must keep their authorizer
-		grant := r.compileToken(token, t.options)
-		r.succeed(grant, was)
-		t.rights = grant
-	}
-}
-
-func (r *Resolver) compileToken(token *uncompiled, options acl.Options) *acl.Grant {
-	grant, rules := token.Grant, make([]named, len(token.rules))
-	for i, handle := range token.rules {
-		rules[i] = handle.Value()
-	}
+	rules, options := r.rulesInEffect(reply.ExpandedPolicies, identitiesOf(reply)), r.options()
 	slices.SortFunc(rules, func(a, b named) int { return cmp.Compare(a.name, b.name) }) // a server's order must not change the acl.Class
-	grant.Rights = r.rightsOf(r.compileAll(rules, options), grant.Accessor)
-	return &grant
+	grant := &acl.Grant{
+		Rights:    r.rightsOf(r.compileAll(rules, options), reply.Token.AccessorID),
+		Accessor:  reply.Token.AccessorID,
+		Local:     reply.Token.Local,
+		Anonymous: secret == wire.ACLTokenAnonymousSecret,
+	}
+	if was, ok := t.rights.(*acl.Grant); ok {
+		r.succeed(grant, was)
+	}
+	t.rights, t.missing, t.options, t.confirmed, t.doubted = grant, nil, options, time.Now(), false
 }

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/request/querycache"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
@@ -168,7 +167,6 @@ func (c *confirmations) join(a Access, read wire.ServiceSelection) ticket {
 
 // send forwards a batch like any other read, with the same retries and timeouts.
 func (c *confirmations) send(ctx context.Context, a Access, b, previous *digestBatch) {
-	listener.GrowStack[listener.Stack8KiB]()
 	defer close(b.done)
 	defer b.cancel()
 	if previous != nil {
