@@ -120,7 +120,10 @@ func (c *remoteClient) lookUp(ctx context.Context, client netip.Addr, l lookup, 
 		return nil, c.refusals.Reject("dns_remote_lookups", fair.Caller{Address: client}, errTooManyLookups)
 	}
 	defer c.slots.Release(fair.Caller{Address: client})
-	call := c.startOrJoin(fair.WithAddress(ctx, client), l, set)
+	call, isNew := c.callFor(l)
+	if isNew {
+		c.run(fair.WithAddress(ctx, client), l, set, call)
+	}
 	select {
 	case <-call.done:
 		return call.answer, call.err
@@ -129,22 +132,24 @@ func (c *remoteClient) lookUp(ctx context.Context, client netip.Addr, l lookup, 
 	}
 }
 
-// startOrJoin returns the running call for a lookup. If there is none, it starts one.
-func (c *remoteClient) startOrJoin(ctx context.Context, l lookup, set *settings) *remoteCall {
+// callFor returns the running call for a lookup. If there is none, it returns a new one, which the caller must run.
+func (c *remoteClient) callFor(l lookup) (call *remoteCall, isNew bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if call := c.calls[l]; call != nil {
-		return call
+	if call = c.calls[l]; call != nil {
+		return call, false
 	}
-	call := &remoteCall{done: make(chan struct{})}
+	call = &remoteCall{done: make(chan struct{})}
 	c.calls[l] = call
-	go func() {
-		defer c.finish(l, call)
-		ctx, cancel := context.WithTimeout(ctx, c.cfg.Limits.RemoteTimeout)
-		defer cancel()
-		call.answer, call.err = c.ask(ctx, l, set)
-	}()
-	return call
+	return call, true
+}
+
+// run sends a call's request on the goroutine of its first query.
+func (c *remoteClient) run(ctx context.Context, l lookup, set *settings, call *remoteCall) {
+	defer c.finish(l, call)
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.Limits.RemoteTimeout)
+	defer cancel()
+	call.answer, call.err = c.ask(ctx, l, set)
 }
 
 // finish passes the result of a call to the queries that wait for it, and logs when a

@@ -41,11 +41,15 @@ func (c *Cache[K, V]) Get(key K, policy Policy, fetch func(background bool) (V, 
 	c.mu.Lock()
 	plan, cached := c.entries.plan(key, policy, time.Now())
 	c.mu.Unlock()
-	if plan == planCached {
+	switch plan {
+	case planCached:
 		return cached, nil
+	case planFetch: // with nothing to fall back on, the request needs no second goroutine
+		f := c.fetch(key, func() (V, error) { return fetch(false) })
+		return Response[V]{Value: f.value}, f.err
 	}
 	done := make(chan fetched[V], 1)
-	go func() { done <- c.fetch(key, func() (V, error) { return fetch(plan != planFetch) }) }()
+	go func() { done <- c.fetch(key, func() (V, error) { return fetch(true) }) }()
 	var timeout <-chan time.Time
 	switch plan {
 	case planCachedAndRefresh:
@@ -55,7 +59,7 @@ func (c *Cache[K, V]) Get(key K, policy Policy, fetch func(background bool) (V, 
 	}
 	select {
 	case f := <-done:
-		if plan == planFetch || f.err == nil || c.Final(f.err) {
+		if f.err == nil || c.Final(f.err) {
 			return Response[V]{Value: f.value}, f.err
 		}
 	case <-timeout:
