@@ -17,7 +17,7 @@ func FilterTime(ctx context.Context) func() error {
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case !time.Now().Before(until):
+		case time.Until(until) <= 0: // reads one clock instead of two
 			return endpoint.ErrFilterTime
 		default:
 			return nil

@@ -100,12 +100,13 @@ func (c statusCount) level() int {
 // minutes returns the letters of the hour. It begins with the present, and undoes the changes, which are the newest first.
 func minutes(h *wire.HealthHistory, count statusCount, changes []wire.InstanceChange) string {
 	letters := slices.Repeat([]byte{wire.MinuteUnknown}, wire.HourMinutes)
-	for i := wire.HourMinutes - 1; i >= h.Unknown; i-- {
-		worst, begin := count.level(), h.Start.Add(time.Duration(i)*time.Minute)
+	for i, level := wire.HourMinutes-1, count.level(); i >= h.Unknown; i-- {
+		worst, begin := level, h.Start.Add(time.Duration(i)*time.Minute)
 		for ; len(changes) > 0 && !changes[0].Time.Before(begin); changes = changes[1:] {
 			count[changes[0].To]--
 			count[changes[0].From]++
-			worst = max(worst, count.level())
+			level = count.level()
+			worst = max(worst, level)
 		}
 		letters[i] = minuteLetters[worst]
 	}

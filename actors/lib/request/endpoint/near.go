@@ -1,12 +1,11 @@
 package endpoint
 
 import (
+	"cmp"
 	"math"
 	"net/netip"
 	"slices"
 	"strings"
-
-	"github.com/hashicorp/serf/coordinate"
 
 	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -20,7 +19,7 @@ func sortNear[T any](env *Env, datacenter string, source *wire.QuerySource, item
 		return
 	}
 	self := sourceNode(env, source)
-	from := coordinatesOf(env, self)
+	_, from := env.View.NodeCoordinates(nil, self)
 	if len(from) == 0 {
 		return
 	}
@@ -28,31 +27,19 @@ func sortNear[T any](env *Env, datacenter string, source *wire.QuerySource, item
 		item    T
 		seconds float64 // from the source
 	}
-	byNode := map[string]float64{}
 	sorted := make([]located, len(items))
 	for i, item := range items {
-		node := nodeOf(item)
-		seconds, ok := byNode[node]
-		switch {
-		case ok:
+		switch node := nodeOf(item); {
+		case i > 0 && node == nodeOf(items[i-1]):
+			sorted[i] = located{item, sorted[i-1].seconds}
 		case identity.Equal(node, self):
-			seconds = -1 // first: by coordinates alone, another node can seem nearer
+			sorted[i] = located{item, -1} // first: by coordinates alone, another node can seem nearer
 		default:
-			seconds = distance(from, coordinatesOf(env, node))
+			_, to := env.View.NodeCoordinates(nil, node)
+			sorted[i] = located{item, distance(from, to)}
 		}
-		byNode[node] = seconds
-		sorted[i] = located{item, seconds}
 	}
-	slices.SortStableFunc(sorted, func(a, b located) int {
-		switch {
-		case a.seconds < b.seconds:
-			return -1
-		case a.seconds > b.seconds:
-			return 1
-		default:
-			return 0
-		}
-	})
+	slices.SortStableFunc(sorted, func(a, b located) int { return cmp.Compare(a.seconds, b.seconds) })
 	for i := range sorted {
 		items[i] = sorted[i].item
 	}
@@ -74,27 +61,20 @@ func sourceNode(env *Env, source *wire.QuerySource) string {
 	return ""
 }
 
-func coordinatesOf(env *Env, node string) map[string]*coordinate.Coordinate {
-	_, coords := env.View.NodeCoordinates(nil, node)
-	bySegment := make(map[string]*coordinate.Coordinate, len(coords))
-	for _, c := range coords {
-		bySegment[c.Segment] = c.Coord
-	}
-	return bySegment
-}
-
 // distance returns the round-trip time between two nodes in seconds. a and b are their
 // coordinates by network segment. The first segment, by name, that has both nodes counts. If
 // there is none, the distance is infinite.
-func distance(a, b map[string]*coordinate.Coordinate) float64 {
-	segment, found := "", false
-	for s := range a {
-		if b[s] != nil && (!found || s < segment) {
-			segment, found = s, true
+func distance(a, b wire.Coordinates) float64 {
+	var from, to *wire.Coordinate
+	for _, x := range a {
+		for _, y := range b {
+			if x.Segment == y.Segment && (from == nil || x.Segment < from.Segment) {
+				from, to = x, y
+			}
 		}
 	}
-	if !found || !a[segment].IsCompatibleWith(b[segment]) {
+	if from == nil || !from.Coord.IsCompatibleWith(to.Coord) {
 		return math.Inf(1)
 	}
-	return a[segment].DistanceTo(b[segment]).Seconds()
+	return from.Coord.DistanceTo(to.Coord).Seconds()
 }

@@ -131,14 +131,13 @@ func (s *searcher) catalog(env *Env) {
 	}
 	var details []string
 	for n := range within(s, wire.SearchNodes, env.View.EachNode()) {
-		details = appendPairs(append(details[:0], n.Address), n.Meta)
+		details = s.appendPairs(append(details[:0], n.Address), n.Meta)
 		if m, ok := s.match(n.Node, details...); ok && canReadNode(env.rights(), n) {
 			s.add(m, n.Node)
 		}
 	}
 	for n := range within(s, wire.SearchInstances, env.View.EachInstance()) {
-		address := cmp.Or(n.Service.Address, n.Node.Address) + ":" + strconv.Itoa(n.Service.Port)
-		details = appendPairs(append(append(details[:0], n.Service.Service, n.Node.Node, address), n.Service.Tags...), n.Service.Meta)
+		details = s.appendPairs(append(append(details[:0], n.Service.Service, n.Node.Node, s.address(n)), n.Service.Tags...), n.Service.Meta)
 		if m, ok := s.match(n.Service.ID, details...); ok && canReadInstance(env.rights(), *n) {
 			if n.Service.Kind == wire.ServiceKindConnectProxy {
 				m.Rank += rankProxy
@@ -154,8 +153,7 @@ func (s *searcher) imports(view *state.View) {
 	found := map[[2]string]bool{}
 	for _, n := range all[:min(len(all), maxSearched)] {
 		path := [2]string{n.Service.Service, n.Service.PeerName}
-		address := cmp.Or(n.Service.Address, n.Node.Address) + ":" + strconv.Itoa(n.Service.Port)
-		if m, ok := s.match(n.Service.Service, append([]string{n.Service.PeerName, address}, n.Service.Tags...)...); ok && !found[path] {
+		if m, ok := s.match(n.Service.Service, append([]string{n.Service.PeerName, s.address(&n)}, n.Service.Tags...)...); ok && !found[path] {
 			found[path] = true
 			s.add(m, path[:]...)
 		}
@@ -163,11 +161,26 @@ func (s *searcher) imports(view *state.View) {
 }
 
 // appendPairs appends metadata as key=value.
-func appendPairs(texts []string, meta map[string]string) []string {
+func (s *searcher) appendPairs(texts []string, meta map[string]string) []string {
 	for key, value := range meta {
-		texts = append(texts, key+"="+value)
+		texts = append(texts, s.joined(key, "=", value))
 	}
 	return texts
+}
+
+// address returns an instance's address and port as a detail.
+func (s *searcher) address(n *wire.CheckServiceNode) string {
+	port := strconv.AppendInt(make([]byte, 0, 8), int64(n.Service.Port), 10)
+	return s.joined(cmp.Or(n.Service.Address, n.Node.Address), ":", string(port))
+}
+
+// joined returns a detail that consists of two parts, or "" if it contains no word. Only a match is then copied to the heap.
+func (s *searcher) joined(first, separator, second string) string {
+	low := strings.ToLower(first + separator + second)
+	if slices.ContainsFunc(s.words, func(word string) bool { return strings.Contains(low, word) }) {
+		return first + separator + second
+	}
+	return ""
 }
 
 // keys finds keys, and the outermost folders that match.
