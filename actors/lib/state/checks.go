@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -190,7 +191,7 @@ func (q *Queries) ServiceChecks(ws memdb.WatchSet, service string, filters map[s
 	ch, all := scanWatch[wire.HealthCheck](q.tx, tableChecks, byService, service)
 	watch(ws, ch)
 	idx, _ := q.serviceIndex(service, q.ServiceExists(service))
-	return idx, q.checksOnNodes(ws, slices.Collect(all), filters)
+	return idx, q.checksOnNodes(ws, all, filters)
 }
 
 // ChecksInState returns the checks with a status, or all checks for wire.HealthAny, on
@@ -206,19 +207,22 @@ func (q *Queries) ChecksInState(ws memdb.WatchSet, status string, filters map[st
 	if len(filters) > 0 {
 		idx = max(idx, q.maxIndex(tableNodes))
 	}
-	return idx, q.checksOnNodes(ws, slices.Collect(all), filters)
+	return idx, q.checksOnNodes(ws, all, filters)
 }
 
-// checksOnNodes removes the checks of nodes whose metadata does not match all filters. If
+// checksOnNodes returns the checks of nodes whose metadata matches all filters. If
 // there are filters, it watches the nodes.
-func (q *Queries) checksOnNodes(ws memdb.WatchSet, checks wire.HealthChecks, filters map[string]string) wire.HealthChecks {
+func (q *Queries) checksOnNodes(ws memdb.WatchSet, checks iter.Seq[*wire.HealthCheck], filters map[string]string) (found wire.HealthChecks) {
 	if len(filters) == 0 {
-		return checks
+		return slices.Collect(checks)
 	}
 	all, _ := scanWatch[wire.Node](q.tx, tableNodes, byID+prefixOf)
-	return slices.DeleteFunc(checks, func(check *wire.HealthCheck) bool {
+	for check := range checks {
 		ch, node := firstWatch[wire.Node](q.tx, tableNodes, byID, check.Node)
 		watchOr(ws, ch, all)
-		return node == nil || !wire.SatisfiesMeta(node.Meta, filters)
-	})
+		if node != nil && wire.SatisfiesMeta(node.Meta, filters) {
+			found = append(found, check)
+		}
+	}
+	return found
 }

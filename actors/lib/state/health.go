@@ -132,7 +132,7 @@ func (q *Queries) instance(row *nodeService) *wire.CheckServiceNode {
 // ServiceDump returns all instances of all services with health, sorted by node and ID.
 // If kind is not nil, it returns only those of that kind.
 func (q *Queries) ServiceDump(ws memdb.WatchSet, kind *wire.ServiceKind) (uint64, wire.CheckServiceNodes) {
-	idx := q.maxIndexWatch(ws, tableChecks, tableServices, tableNodes)
+	idx := q.WatchCatalog(ws)
 	all := scan[nodeService](q.tx, tableServices, byID+prefixOf)
 	if kind != nil {
 		all = q.servicesOfKind(*kind)
@@ -142,6 +142,15 @@ func (q *Queries) ServiceDump(ws memdb.WatchSet, kind *wire.ServiceKind) (uint64
 		nodes = append(nodes, *q.instance(row))
 	}
 	return idx, nodes
+}
+
+// UnsortedDump returns all instances, grouped by service. Unlike ServiceDump, it needs no lookup for each.
+func (q *Queries) UnsortedDump() wire.CheckServiceNodes {
+	nodes := make(wire.CheckServiceNodes, 0, q.tx.Len(tableInstances))
+	for n := range q.EachInstance() {
+		nodes = append(nodes, *n)
+	}
+	return nodes
 }
 
 // servicesOfKind yields the services of a kind, sorted by node and ID. Nearly all are typical, so

@@ -29,6 +29,7 @@ const (
 	NodeCoordinate Topic = "coordinates"     // of a node
 	ConfigEntries  Topic = "config_entries"  // of a kind
 	DeletedEntry   Topic = "deleted_entry"   // the deletion of a config entry, by kind and name
+	ProxyInstances Topic = "proxy_instances" // the registrations of proxies and gateways; no names
 
 	proxies     Topic = "proxies"      // the number of proxies and gateways; no names
 	deletedKeys Topic = "deleted_keys" // deletions without a tombstone; no names

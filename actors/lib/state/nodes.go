@@ -207,6 +207,9 @@ func sameLocality(a, b *wire.Locality) bool {
 func (q *Queries) Nodes(ws memdb.WatchSet, filters map[string]string) (uint64, wire.Nodes) {
 	ch, all := scanWatch[wire.Node](q.tx, tableNodes, byID+prefixOf)
 	watch(ws, ch)
+	if len(filters) > 0 {
+		all = scan[wire.Node](q.tx, tableNodes, byMeta, slices.Min(metaKeys(filters)))
+	}
 	var nodes wire.Nodes
 	for n := range all {
 		if wire.SatisfiesMeta(n.Meta, filters) {
@@ -214,6 +217,14 @@ func (q *Queries) Nodes(ws memdb.WatchSet, filters map[string]string) (uint64, w
 		}
 	}
 	return q.maxIndex(tableNodes), nodes
+}
+
+// metaKeys returns the keys of metadata in the byMeta index.
+func metaKeys(meta map[string]string) (keys []string) {
+	for key, value := range meta {
+		keys = append(keys, key+":"+value)
+	}
+	return keys
 }
 
 // Node returns the node of that name, or nil.

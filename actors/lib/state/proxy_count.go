@@ -8,6 +8,9 @@ import (
 
 // countProxies updates the number of proxies and gateways after one instance has replaced another. Either may be nil.
 func (tx *Tx) countProxies(before, after *nodeService) {
+	if isProxy(before) || isProxy(after) {
+		tx.changed(ProxyInstances, "")
+	}
 	more := 0
 	if isProxy(after) {
 		more++

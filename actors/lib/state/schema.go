@@ -33,6 +33,7 @@ const (
 	tableResources        = "resources"
 	tableKeptRecords      = "kept-records"
 	tableInstances        = "instances"      // nodes, services and checks joined; not part of snapshots
+	tableUsage            = "usage"          // counts of services and instances; not part of snapshots
 	tableLockDelays       = "lock_delays"    // by this server's clock
 	tableLastChanges      = "last_changes"   // of this server; not part of snapshots
 	tableStatusChanges    = "status_changes" // the same
@@ -56,6 +57,7 @@ const (
 	byTemplate    = "template"
 	byAddress     = "address"
 	bySuffix      = "suffix"
+	byMeta        = "meta"
 	byEnd         = "end"
 
 	prefixOf = tables.Prefix
@@ -210,6 +212,8 @@ func ownTables() []tableSchema {
 			leading(byKind),
 			nonUnique(byTarget, exactEach(func(r *configEntry) []string { return targetKeys(r.ConfigEntry) }))),
 		instancesTable(),
+		table(tableUsage,
+			unique(byID, exact(func(r *usageCount) []string { return []string{r.Group, r.Name} }))),
 		table(tableLockDelays,
 			unique(byID, exact(func(r *lockDelay) []string { return []string{r.Key} })),
 			nonUnique(byEnd, exact(func(r *lockDelay) []string { return []string{timeKey(r.Until)} }))),
@@ -255,6 +259,7 @@ func nodesTable() tableSchema {
 		replicated(byID, fold(func(r *wire.Node) []string { return []string{r.Node} }), hashNode),
 		nonUnique(byAddress, exact(func(r *wire.Node) []string { return addressKey(r.Address) })),
 		nonUnique(bySuffix, foldEach(func(r *wire.Node) []string { return suffixes(r.Node) })),
+		nonUnique(byMeta, exactEach(func(r *wire.Node) []string { return metaKeys(r.Meta) })),
 		unique(byUUID, fold(func(r *wire.Node) []string { return optional(r.ID) })))
 }
 

@@ -69,6 +69,13 @@ func (tx *Tx) putService(existing, row *nodeService) {
 // writeService is putService for an instance whose indexes are set.
 func (tx *Tx) writeService(existing, row *nodeService) {
 	node, svc := row.Node, row.Service
+	if !tx.ServiceExists(svc.Service) {
+		tx.addUsage(usageNames, "", 1)
+	}
+	if existing != nil {
+		tx.countInstance(existing.Service, -1)
+	}
+	tx.countInstance(svc, 1)
 	tx.shareService(svc)
 	insert(tx.tx, tableServices, row)
 	tx.countProxies(existing, row)
@@ -108,6 +115,7 @@ func (tx *Tx) DeleteService(node, id string) {
 	}
 	remove(tx.tx, tableServices, row)
 	tx.raiseIndexes(tableServices, nodePrefix+node)
+	tx.countInstance(row.Service, -1)
 	tx.countProxies(row, nil)
 	tx.changedNames(row, nil)
 	tx.instanceDeleted(row)
@@ -127,6 +135,7 @@ func (tx *Tx) instanceDeleted(row *nodeService) {
 		tx.raiseIndexes(servicePrefix + service)
 		return
 	}
+	tx.addUsage(usageNames, "", -1)
 	tx.deleteIndex(servicePrefix + service)
 	tx.raiseIndexes(serviceExtinction)
 }
@@ -187,49 +196,63 @@ func (q *Queries) ServiceExists(name string) bool {
 // Services returns the names of all services on nodes whose metadata matches all filters,
 // each with the tags of its instances on these nodes, sorted.
 func (q *Queries) Services(ws memdb.WatchSet, filters map[string]string) (uint64, wire.Services) {
-	tags := tagSets{}
-	idx := q.EachService(ws, filters, func(_ string, s *wire.NodeService) { tags.add(s) })
-	return idx, tags.services()
+	if len(filters) > 0 {
+		tags := tagSets{}
+		idx := q.EachService(ws, filters, func(_ string, s *wire.NodeService) { tags.add(s) })
+		return idx, tags.services()
+	}
+	ch, all := scanWatch[nodeService](q.tx, tableServices, byService+prefixOf) // in this order, consecutive rows share memory
+	watch(ws, ch)
+	tags := make(tagSets, q.usage(usageNames, ""))
+	for row := range all {
+		tags.add(row.Service)
+	}
+	return q.maxIndex(tableServices), tags.services()
 }
 
 // ServicesWhere is Services for the instances that match, each joined with its node.
-// Since match may depend on the node, changes of nodes raise the index too.
+// Since match may depend on the node, changes of nodes raise the index too. match must not keep its argument.
 func (q *Queries) ServicesWhere(ws memdb.WatchSet, filters map[string]string, match func(*wire.ServiceNode) bool) (uint64, wire.Services) {
 	ch, _ := scanWatch[wire.Node](q.tx, tableNodes, byID+prefixOf)
 	watch(ws, ch)
-	tags, node := tagSets{}, &wire.Node{}
+	tags, node, joined := tagSets{}, &wire.Node{}, new(wire.ServiceNode)
 	idx := q.EachService(ws, filters, func(name string, s *wire.NodeService) {
 		if node.Node != name { // the services are sorted by node
 			node = q.node(name)
 		}
-		if match(serviceNode(node, s)) {
+		if match(join(joined, node, s)) {
 			tags.add(s)
 		}
 	})
 	return max(idx, q.maxIndex(tableNodes)), tags.services()
 }
 
-// tagSets collects the tags of services by service name.
-type tagSets map[string]map[string]struct{}
+// tagSets collects the tags of services by service name. Only a list that is longer than fewNames can have duplicates.
+type tagSets wire.Services
 
 func (t tagSets) add(s *wire.NodeService) {
-	set := t[s.Service]
-	if set == nil {
-		set = map[string]struct{}{}
-		t[s.Service] = set
-	}
+	tags, known := t[s.Service]
+	n := len(tags)
 	for _, tag := range s.Tags {
-		set[tag] = struct{}{}
+		if !slices.Contains(tags[:min(len(tags), fewNames)], tag) {
+			tags = append(tags, tag)
+		}
+	}
+	if !known || len(tags) > n {
+		t[s.Service] = tags
 	}
 }
 
 func (t tagSets) services() wire.Services {
-	services := make(wire.Services, len(t))
-	for name, set := range t {
-		services[name] = slices.AppendSeq(make([]string, 0, len(set)), maps.Keys(set))
-		slices.Sort(services[name])
+	for name, tags := range t {
+		switch slices.Sort(tags); {
+		case tags == nil:
+			t[name] = []string{}
+		case len(tags) > fewNames:
+			t[name] = slices.Clone(slices.Compact(tags))
+		}
 	}
-	return services
+	return wire.Services(t)
 }
 
 // EachService calls visit for every service on the nodes whose metadata matches all
@@ -308,7 +331,12 @@ func hasTags(have, want []string) bool {
 
 // serviceNode joins a service with its node. Its tags and metadata are never nil.
 func serviceNode(n *wire.Node, s *wire.NodeService) *wire.ServiceNode {
-	sn := &wire.ServiceNode{
+	return join(new(wire.ServiceNode), n, s)
+}
+
+// join is serviceNode, and overwrites sn with the result.
+func join(sn *wire.ServiceNode, n *wire.Node, s *wire.NodeService) *wire.ServiceNode {
+	*sn = wire.ServiceNode{
 		ID:                       n.ID,
 		Node:                     n.Node,
 		Address:                  n.Address,

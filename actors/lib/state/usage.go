@@ -3,9 +3,49 @@ package state
 import (
 	"github.com/hashicorp/go-memdb"
 
-	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
+
+// usageCount is a row of the usage table. A count of zero has no row.
+type usageCount struct {
+	Group, Name string
+	Count       int
+}
+
+// The groups of the usage table.
+const (
+	usageNames    = "names"    // the services with an instance
+	usageBillable = "billable" // the typical instances, except those of the servers
+	usageMesh     = "mesh"     // the instances in the mesh, named as in wire.ServiceUsage
+)
+
+func (tx *Tx) addUsage(group, name string, more int) {
+	row := &usageCount{group, name, more + tx.usage(group, name)}
+	if row.Count == 0 {
+		remove(tx.tx, tableUsage, row)
+		return
+	}
+	insert(tx.tx, tableUsage, row)
+}
+
+func (q *Queries) usage(group, name string) int {
+	if row := first[usageCount](q.tx, tableUsage, byID, group, name); row != nil {
+		return row.Count
+	}
+	return 0
+}
+
+// countInstance adds an instance to the usage table if more is 1, and subtracts it if more is -1.
+func (tx *Tx) countInstance(s *wire.NodeService, more int) {
+	if s.Connect.Native {
+		tx.addUsage(usageMesh, "connect-native", more)
+	}
+	if s.Kind != wire.ServiceKindTypical {
+		tx.addUsage(usageMesh, string(s.Kind), more)
+	} else if s.Service != wire.ConsulServiceName {
+		tx.addUsage(usageBillable, "", more)
+	}
+}
 
 // ServiceUsage returns the numbers of nodes, services and instances in the catalog.
 func (q *Queries) ServiceUsage(ws memdb.WatchSet) (uint64, wire.ServiceUsage) {
@@ -18,23 +58,12 @@ func (q *Queries) ServiceUsage(ws memdb.WatchSet) (uint64, wire.ServiceUsage) {
 		string(wire.ServiceKindIngressGateway):     0,
 		string(wire.ServiceKindAPIGateway):         0,
 	}}
-	names := map[string]bool{}
-	idx := q.EachService(ws, nil, func(_ string, s *wire.NodeService) {
-		names[identity.Fold(s.Service)] = true
-		usage.ServiceInstances++
-		if s.Connect.Native {
-			usage.ConnectServiceInstances["connect-native"]++
-		}
-		if s.Kind != wire.ServiceKindTypical {
-			usage.ConnectServiceInstances[string(s.Kind)]++
-		} else if s.Service != wire.ConsulServiceName {
-			usage.BillableServiceInstances++
-		}
-	})
-	usage.Services = len(names)
-	nodesIdx, nodes := q.Nodes(ws, nil)
-	usage.Nodes = len(nodes)
-	return max(idx, nodesIdx), usage
+	for row := range scan[usageCount](q.tx, tableUsage, byID+prefixOf, usageMesh, "") {
+		usage.ConnectServiceInstances[row.Name] = row.Count
+	}
+	usage.Services, usage.BillableServiceInstances = q.usage(usageNames, ""), q.usage(usageBillable, "")
+	usage.Nodes, usage.ServiceInstances = q.tx.Len(tableNodes), q.tx.Len(tableServices)
+	return q.maxIndexWatch(ws, tableNodes, tableServices), usage
 }
 
 // CheckCount returns the number of checks with a status.
@@ -59,4 +88,9 @@ func (q *Queries) ConfigEntryCount(kind string) int {
 func (q *Queries) KVCount() int { return q.tx.Len(tableKVs) }
 
 // CatalogIndex returns the index of the last change of nodes, services or checks.
-func (q *Queries) CatalogIndex() uint64 { return q.maxIndex(tableNodes, tableServices, tableChecks) }
+func (q *Queries) CatalogIndex() uint64 { return q.WatchCatalog(nil) }
+
+// WatchCatalog is CatalogIndex, and watches for the next change.
+func (q *Queries) WatchCatalog(ws memdb.WatchSet) uint64 {
+	return q.maxIndexWatch(ws, tableChecks, tableServices, tableNodes)
+}
