@@ -25,12 +25,16 @@ func listNodes(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedNodes)
 	if err != nil {
 		return err
 	}
-	reply.Index, reply.Nodes = env.View.Nodes(env.Watch, nil)
+	allows, forState := unlessReadsCatalog(env, canReadNode), args.NodeMetaFilters
+	if allows != nil { // the metadata of a hidden node must not decide ResultsFilteredByACLs
+		forState = nil
+	}
+	reply.Index, reply.Nodes = env.View.Nodes(env.Watch, forState)
 	if unmodified(&args.QueryOptions, &reply.QueryMeta) {
 		reply.Nodes = nil
 		return nil
 	}
-	reply.Nodes = selected(env, &reply.QueryMeta, reply.Nodes, canReadNode,
+	reply.Nodes = selected(env, &reply.QueryMeta, reply.Nodes, allows,
 		withNodeMeta(args.NodeMetaFilters, func(n *wire.Node) map[string]string { return n.Meta }), filter.condition())
 	sortNear(env, args.Datacenter, &args.Source, reply.Nodes, func(n *wire.Node) string { return n.Node })
 	return nil
@@ -61,18 +65,18 @@ func listServices(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedSer
 // selectedServices is like selected for the names and tags of services. These need service:read only, while the other fields of an
 // instance also need node:read. Without that, the conditions see only the instance's name, kind and tags.
 func selectedServices(env *Env, meta *wire.QueryMeta, nodeMeta map[string]string, filter *Filter[*wire.ServiceNode]) (uint64, wire.Services) {
-	if filter == nil && (len(nodeMeta) == 0 || env.seesAll()) {
+	if filter == nil && (len(nodeMeta) == 0 || env.readsCatalog()) {
 		index, services := env.View.Services(env.Watch, nodeMeta)
 		if len(nodeMeta) == 0 {
 			env.changedWith(state.ServiceNames, "")
 		}
-		if all := len(services); !env.seesAll() {
+		if all := len(services); !env.readsCatalog() {
 			maps.DeleteFunc(services, func(name string, _ []string) bool { return !env.allows(acl.ServiceRead(name)) })
 			env.noteFiltered(meta, all-len(services))
 		}
 		return index, services
 	}
-	if env.seesAll() {
+	if env.readsCatalog() {
 		return env.View.ServicesWhere(env.Watch, nodeMeta, filter.Match)
 	}
 	return env.View.ServicesWhere(env.Watch, nil, func(s *wire.ServiceNode) bool {

@@ -27,11 +27,12 @@ func answerChecks(env *Env, expr string, nodeMeta map[string]string, reply *wire
 		return err
 	}
 	reply.Index, reply.HealthChecks = query(nodeMeta)
-	if len(nodeMeta) > 0 && !env.seesAll() { // checks have no node metadata, so the state selects, and the flag is set for all of them
+	allows := unlessReadsCatalog(env, canReadCheck)
+	if len(nodeMeta) > 0 && allows != nil { // checks have no node metadata, so the state selects, and the flag is set for all of them
 		_, all := query(nil)
-		visible(env, &reply.QueryMeta, all, canReadCheck)
+		visible(env, &reply.QueryMeta, all, allows)
 	}
-	reply.HealthChecks = selected(env, &reply.QueryMeta, reply.HealthChecks, canReadCheck, filter.condition())
+	reply.HealthChecks = selected(env, &reply.QueryMeta, reply.HealthChecks, allows, filter.condition())
 	return nil
 }
 

@@ -12,9 +12,11 @@ import (
 // would reveal its values.
 
 // selected returns the items that the caller may read and that meet all conditions. A condition never sees a hidden item, and nil
-// conditions are skipped. It does not change items, which may belong to the state.
+// conditions are skipped, as is a nil allows. It does not change items, which may belong to the state.
 func selected[T any](env *Env, meta *wire.QueryMeta, items []T, allows func(acl.Rights, T) bool, conditions ...func(T) bool) []T {
-	items = visible(env, meta, items, allows)
+	if allows != nil {
+		items = visible(env, meta, items, allows)
+	}
 	for _, matches := range conditions {
 		if matches == nil {
 			continue
@@ -30,6 +32,19 @@ func selected[T any](env *Env, meta *wire.QueryMeta, items []T, allows func(acl.
 		}
 	}
 	return items
+}
+
+// readsCatalog reports whether the caller may read every node and service, whatever their names are.
+func (env *Env) readsCatalog() bool {
+	return env.seesAll() || env.allows(acl.NodeReadAll) && env.allows(acl.ServiceReadAll)
+}
+
+// unlessReadsCatalog returns the permission check for a list of the whole catalog, or nil if no item can fail it.
+func unlessReadsCatalog[T any](env *Env, allows func(acl.Rights, T) bool) func(acl.Rights, T) bool {
+	if env.readsCatalog() {
+		return nil
+	}
+	return allows
 }
 
 // condition returns the filter as an argument for selected.
