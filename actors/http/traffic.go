@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/actor-consul/consul/actors/http/ui"
 	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/messages/trafficrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -35,6 +36,8 @@ func trafficArgs(r *request, args *trafficrpc.Query) error {
 	}
 	_, merges := r.trafficPrometheus()
 	args.Failing = r.flag("failing") && !merges // adding pairs from Prometheus requires the coverage and the healthy pairs
+	// A service's pages need the silent proxies of unrelated services only beside the time series.
+	args.Involved = ui.FromPage(r.Context()) && args.Service != "" && !args.Series && !merges
 	if r.has("window") {
 		window, err := time.ParseDuration(r.param("window"))
 		if err != nil || window <= 0 || window > trafficrpc.MaxWindow {

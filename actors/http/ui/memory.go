@@ -18,6 +18,9 @@ func WithMemory(ctx context.Context, m Memory) context.Context {
 	return context.WithValue(ctx, memoryKey{}, m)
 }
 
+// FromPage reports whether a request to the API was made for a page.
+func FromPage(ctx context.Context) bool { return ctx.Value(memoryKey{}) != nil }
+
 func memoryOf(ctx context.Context) Memory {
 	if m, ok := ctx.Value(memoryKey{}).(Memory); ok {
 		return m

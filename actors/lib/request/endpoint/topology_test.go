@@ -208,7 +208,7 @@ func TestCoverageOmitsMeshGateways(t *testing.T) {
 		return tx.EnsureService("n", &wire.NodeService{ID: "wan", Service: "wan", Kind: wire.ServiceKindMeshGateway})
 	})
 	var names []string
-	for _, service := range new(ProxyCache).services(s.View()) {
+	for _, service := range new(ProxyCache).list(s.View()).services {
 		names = append(names, service.name)
 	}
 	if want := []string{"a", "b", "c", "d", "gate"}; !slices.Equal(names, want) {

@@ -16,12 +16,14 @@ import (
 // maxSilent is the number of proxies that telemetry.Coverage.Silent lists.
 const maxSilent = 5
 
-// ProxyCache holds the catalog's proxies and gateways until the catalog changes. The zero value is ready for concurrent use.
+// ProxyCache holds the catalog's proxies and gateways until one of them changes. The zero value is ready for concurrent use.
 type ProxyCache struct{ latest atomic.Pointer[proxyList] }
 
 type proxyList struct {
+	store    <-chan struct{} // changes with a restore
 	index    uint64
 	services []proxiedService // sorted by name
+	position map[string]int   // in services, by folded name
 }
 
 type proxiedService struct {
@@ -34,10 +36,10 @@ type registeredProxy struct {
 	node, name string
 }
 
-func (c *ProxyCache) services(view *state.View) []proxiedService {
-	index := view.CatalogIndex()
-	if list := c.latest.Load(); list != nil && list.index == index {
-		return list.services
+func (c *ProxyCache) list(view *state.View) *proxyList {
+	index := view.LastChange(state.ProxyInstances, "")
+	if list := c.latest.Load(); list != nil && list.index == index && list.store == view.Abandoned() {
+		return list
 	}
 	var all []proxiedService
 	position := map[string]int{}
@@ -53,14 +55,31 @@ func (c *ProxyCache) services(view *state.View) []proxiedService {
 		}
 		all[i].proxies = append(all[i].proxies, registeredProxy{proxyKey(node, s), node, s.Service})
 	})
-	slices.SortFunc(all, func(a, b proxiedService) int { return cmp.Compare(a.name, b.name) })
-	c.latest.Store(&proxyList{index, all})
-	return all
+	slices.SortFunc(all, byServiceName)
+	for i, s := range all {
+		position[s.folded] = i
+	}
+	list := &proxyList{view.Abandoned(), index, all, position}
+	c.latest.Store(list)
+	return list
 }
+
+// only returns the services with these folded names, sorted by name.
+func (l *proxyList) only(names map[string]bool) (found []proxiedService) {
+	for name := range names {
+		if i, ok := l.position[name]; ok {
+			found = append(found, l.services[i])
+		}
+	}
+	slices.SortFunc(found, byServiceName)
+	return found
+}
+
+func byServiceName(a, b proxiedService) int { return cmp.Compare(a.name, b.name) }
 
 // allReport returns the function for trafficrpc.Reader.AllReport. It checks each service once.
 func (c *ProxyCache) allReport(view *state.View, figures trafficrpc.Snapshot) func(service string) bool {
-	services, checked := c.services(view), map[string]bool{}
+	services, checked := c.list(view).services, map[string]bool{}
 	silent := func(p registeredProxy) bool { return !figures.Reports(p.key) }
 	return func(service string) bool {
 		all, known := checked[service]
@@ -74,8 +93,9 @@ func (c *ProxyCache) allReport(view *state.View, figures trafficrpc.Snapshot) fu
 }
 
 // AddCoverage compares the proxies in the catalog with those that report. A reply for one service covers that service, the ends of its
-// pairs, and every service with a silent proxy, because such a proxy may be a caller that the pairs lack.
-func (c *ProxyCache) AddCoverage(env *Env, figures trafficrpc.Snapshot, service string, reply *trafficrpc.Response) {
+// pairs, and, unless args.Involved is set, every service with a silent proxy, because such a proxy may be a caller that the pairs lack.
+func (c *ProxyCache) AddCoverage(env *Env, figures trafficrpc.Snapshot, args *trafficrpc.Query, reply *trafficrpc.Response) {
+	service, list := args.Service, c.list(env.View)
 	involved := map[string]bool{identity.Fold(service): true}
 	if service != "" {
 		for _, p := range reply.Summary.Pairs {
@@ -83,7 +103,11 @@ func (c *ProxyCache) AddCoverage(env *Env, figures trafficrpc.Snapshot, service 
 		}
 	}
 	silent := func(p registeredProxy) bool { return !figures.Reports(p.key) }
-	for _, s := range c.services(env.View) {
+	services := list.services
+	if args.Involved {
+		services = list.only(involved)
+	}
+	for _, s := range services {
 		switch {
 		case service != "" && !involved[s.folded] && !slices.ContainsFunc(s.proxies, silent):
 		case !env.allows(acl.ServiceRead(s.name)):

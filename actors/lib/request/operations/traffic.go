@@ -76,7 +76,7 @@ var Traffic = &dispatch.Operation[trafficrpc.Query, trafficrpc.Response]{
 			return err
 		}
 		if !args.Failing {
-			proxies.AddCoverage(env, figures, args.Service, reply)
+			proxies.AddCoverage(env, figures, args, reply)
 		}
 		return nil
 	},
