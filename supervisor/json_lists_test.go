@@ -35,6 +35,7 @@ func TestForwardedListsEqualLeaders(t *testing.T) {
 			"kv/?recurse&", "kv/a/?recurse&", "kv/none?recurse&", "kv/?keys&", "kv/a/?keys&separator=/&", "kv/none?keys&", "session/list?", "session/node/n2?",
 			"query?", "coordinate/nodes?", "coordinate/nodes?segment=x&", "acl/tokens?", "acl/policies?", "acl/roles?", "acl/binding-rules?",
 			"config/service-defaults?", "config/proxy-defaults?", "config/service-intentions?",
+			"internal/ui/nodes?", "internal/ui/services?", "internal/ui/services?health&", "internal/ui/services?peer=*&",
 		} {
 			for _, token := range []string{matrixManager, some.secret, "anonymous"} {
 				c.compareLists("GET /v1/"+path+c.pick("", "", "pretty", "consistent", "index=1&wait=1ms"), token)

@@ -2,9 +2,9 @@ package http
 
 import (
 	"net/http"
-	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -12,17 +12,19 @@ import (
 // The routes below /v1/internal/ui, which answer with all that a list of services or nodes shows.
 var (
 	uiServices = query[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{
-		read: endpoint.ServiceDump, cacheable: true, encodingName: summariesEncoding, tenancy: refusePartition, noConsistencyHeader: true,
+		read: endpoint.ServiceDump, cacheable: true, encodingName: encodedAs("summaries"), tenancy: refusePartition, noConsistencyHeader: true,
 		args: func(r *request, args *wire.ServiceDumpRequest) error {
-			if args.Datacenter = r.datacenter(); r.param("peer") != wire.WildcardName { // without a peer, the reply has all imports
-				args.PeerName = r.param("peer")
+			switch args.Datacenter, args.PeerName = r.datacenter(), r.param("peer"); {
+			case args.PeerName == wire.WildcardName:
+				args.Form, args.PeerName = wire.DumpImports, "" // without a peer, the reply has all imports
+			case r.flag("health"):
+				args.Form = wire.DumpHealth
+			default:
+				args.Form = wire.DumpSummaries
 			}
 			return nil
 		},
 		show: func(r *request, reply *wire.IndexedNodesWithGateways) (*answer, error) {
-			if len(reply.Nodes) > 0 && reply.Nodes[0].Service.PeerName != "" { // the request names a peer
-				return jsonAnswer(wire.ListImported(reply.Nodes)), nil
-			}
 			if r.param("peer") == wire.WildcardName {
 				byPeer := map[string]wire.CheckServiceNodes{}
 				for _, n := range reply.ImportedNodes {
@@ -30,23 +32,13 @@ var (
 				}
 				return jsonAnswer(byPeer), nil
 			}
-			if r.flag("health") {
-				return jsonAnswer(orEmpty(servicehealth.Summarize(reply.Nodes, reply.Gateways))), nil
-			}
-			return jsonAnswer(orEmpty(append(wire.ListServices(reply.Nodes, reply.Gateways), wire.ListImported(reply.ImportedNodes)...))), nil
+			return jsonAnswer(orEmpty(servicehealth.ListDump(reply, r.flag("health")))), nil
 		},
-	}.handle
+	}.list()
 
 	uiNodes = query[wire.DCSpecificRequest, wire.IndexedNodeDump]{
 		read: endpoint.NodeDump, args: datacenterArgs, cacheable: true, encodingName: encodedAs("node infos"), tenancy: refusePartition, noConsistencyHeader: true,
-		show: func(_ *request, reply *wire.IndexedNodeDump) (*answer, error) {
-			all := slices.Concat(reply.Dump, reply.ImportedDump)
-			for i, n := range all {
-				all[i] = withLists(n)
-			}
-			return jsonAnswer(orEmpty(all)), nil
-		},
-	}.handle
+	}.list()
 
 	uiNode = query[wire.NodeSpecificRequest, wire.IndexedNodeDump]{
 		read: endpoint.NodeInfo, cacheable: true, tenancy: refusePartition, noConsistencyHeader: true,
@@ -58,30 +50,13 @@ var (
 			if len(reply.Dump) == 0 {
 				return &answer{status: http.StatusNotFound}, nil
 			}
-			return jsonAnswer(withLists(reply.Dump[0])), nil
+			return jsonAnswer(render.NodeInfo(reply.Dump[0])), nil
 		},
 	}.handle
 )
-
-func summariesEncoding(r *request) string {
-	if r.param("peer") == wire.WildcardName {
-		return "imported instances"
-	}
-	if r.flag("health") {
-		return "summaries with health"
-	}
-	return "summaries"
-}
 
 // uiOverview answers how many nodes, services and checks are healthy.
 var uiOverview = query[wire.DCSpecificRequest, wire.CatalogSummary]{
 	plainErrors: true, read: endpoint.CatalogOverview, args: datacenterArgs, tenancy: refusePartition,
 	show: replyAsJSON[wire.CatalogSummary],
 }.handle
-
-// withLists returns the node with empty lists instead of nil.
-func withLists(n *wire.NodeInfo) *wire.NodeInfo {
-	shown := *n
-	shown.Services, shown.Checks = orEmpty(n.Services), orEmpty(n.Checks)
-	return &shown
-}

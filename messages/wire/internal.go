@@ -31,8 +31,19 @@ type ServiceDumpRequest struct {
 	UseServiceKind bool
 	Source         QuerySource
 	PeerName       string
+	Form           DumpForm `codec:",omitempty"`
 	QueryOptions
 }
+
+// DumpForm selects a smaller reply to Internal.ServiceDump. Consul's servers and earlier releases ignore it, and send all instances.
+type DumpForm string
+
+// The forms of the reply.
+const (
+	DumpSummaries DumpForm = "summaries" // only Summaries
+	DumpHealth    DumpForm = "health"    // only Summaries, with the failing checks and without imported services
+	DumpImports   DumpForm = "imports"   // only ImportedNodes
+)
 
 // RequestDatacenter implements Request.
 func (r *ServiceDumpRequest) RequestDatacenter() string { return r.Datacenter }
@@ -49,6 +60,7 @@ type IndexedNodesWithGateways struct {
 	ImportedNodes CheckServiceNodes // from all peers, unless the request names one
 	Nodes         CheckServiceNodes
 	Gateways      []*GatewayService // the services behind all gateways
+	Summaries     []ListedHealth    `codec:",omitempty"` // see DumpForm
 	QueryMeta
 }
 

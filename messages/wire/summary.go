@@ -1,10 +1,10 @@
 package wire
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 )
 
 // ServiceSummary describes a service with its health, for the routes below /v1/internal/ui.
@@ -38,20 +38,33 @@ type ListedService struct {
 	ConnectedWithGateway bool // a gateway that runs leads to the service
 }
 
+// ListedHealth is a service in /v1/internal/ui/services?health. It determines each instance's state without the many passing checks.
+type ListedHealth struct {
+	ListedService
+	// Listed is set if the service appears in lists. As in Consul, mesh proxies do not, unless one fails that has no instance behind it.
+	Listed bool `json:",omitempty"`
+	// Failing maps a node to the instances whose own checks or proxies do not pass, each represented by those checks.
+	Failing map[string][]HealthChecks `json:",omitempty"`
+	// NodeChecks maps a node to its failing checks. Only one of the node's services has them, because their output can be large.
+	NodeChecks map[string]HealthChecks `json:",omitempty"`
+}
+
 // metaExternalSource is the key of the metadata that names the system that has registered a service.
 const metaExternalSource = "external-source"
 
 // summaries has the summary of each service by its name.
 type summaries struct {
-	byName  map[string]*ServiceSummary
-	proxied map[string]bool // the services that have proxies
-	counted map[checkOfService]bool
+	byName  map[string]*ListedService
+	counted map[checkOfService]struct{}
 }
 
-type checkOfService struct{ service, node, check string }
+type checkOfService struct {
+	service     *ListedService
+	node, check string
+}
 
 func summarize(instances CheckServiceNodes) *summaries {
-	all := &summaries{map[string]*ServiceSummary{}, map[string]bool{}, make(map[checkOfService]bool, 2*len(instances))}
+	all := &summaries{map[string]*ListedService{}, make(map[checkOfService]struct{}, len(instances))}
 	for _, n := range instances {
 		s := all.of(n.Service.Service)
 		s.add(&n)
@@ -60,8 +73,8 @@ func summarize(instances CheckServiceNodes) *summaries {
 			continue
 		}
 		destination, transparent := all.of(n.Service.Proxy.DestinationServiceName), n.Service.Proxy.Mode == "transparent"
-		destination.TransparentProxy = transparent && (destination.TransparentProxy || !all.proxied[destination.Name])
-		all.proxied[destination.Name] = true
+		destination.TransparentProxy = transparent && (destination.TransparentProxy || !destination.ConnectedWithProxy)
+		destination.ConnectedWithProxy = true
 		all.countChecks(destination, n.Checks)
 	}
 	for _, s := range all.byName {
@@ -72,22 +85,21 @@ func summarize(instances CheckServiceNodes) *summaries {
 }
 
 // of returns the summary of a service. It is empty if there is none yet.
-func (all *summaries) of(name string) *ServiceSummary {
+func (all *summaries) of(name string) *ListedService {
 	s := all.byName[name]
 	if s == nil {
-		s = &ServiceSummary{Name: name}
+		s = &ListedService{ServiceSummary: ServiceSummary{Name: name}}
 		all.byName[name] = s
 	}
 	return s
 }
 
-func (all *summaries) countChecks(s *ServiceSummary, checks HealthChecks) {
+func (all *summaries) countChecks(s *ListedService, checks HealthChecks) {
 	for _, c := range checks {
-		id := checkOfService{s.Name, c.Node, c.CheckID}
-		if all.counted[id] {
+		before := len(all.counted)
+		if all.counted[checkOfService{s, c.Node, c.CheckID}] = struct{}{}; len(all.counted) == before {
 			continue
 		}
-		all.counted[id] = true
 		switch c.Status {
 		case HealthPassing:
 			s.ChecksPassing++
@@ -99,8 +111,8 @@ func (all *summaries) countChecks(s *ServiceSummary, checks HealthChecks) {
 	}
 }
 
-func (all *summaries) sorted() []*ServiceSummary {
-	return slices.SortedFunc(maps.Values(all.byName), func(a, b *ServiceSummary) int { return cmp.Compare(a.Name, b.Name) })
+func (all *summaries) sorted() []*ListedService {
+	return slices.SortedFunc(maps.Values(all.byName), func(a, b *ListedService) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // add adds an instance, without its checks.
@@ -122,19 +134,8 @@ func (s *ServiceSummary) add(n *CheckServiceNode) {
 // ListServices returns a summary for each service of the instances, sorted by name. gateways has the services behind all gateways.
 func ListServices(instances CheckServiceNodes, gateways []*GatewayService) []*ListedService {
 	all := summarize(instances)
-	var list []*ListedService
-	for _, s := range all.sorted() {
-		list = append(list, &ListedService{ServiceSummary: *s, ConnectedWithProxy: all.proxied[s.Name]})
-	}
-	find := func(name string) *ListedService {
-		i, found := slices.BinarySearchFunc(list, name, func(s *ListedService, name string) int { return cmp.Compare(s.Name, name) })
-		if !found {
-			return nil
-		}
-		return list[i]
-	}
 	for _, g := range gateways {
-		gateway, service := find(g.Gateway.Name), find(g.Service.Name)
+		gateway, service := all.byName[g.Gateway.Name], all.byName[g.Service.Name]
 		if gateway == nil {
 			continue // it does not run
 		}
@@ -143,7 +144,7 @@ func ListServices(instances CheckServiceNodes, gateways []*GatewayService) []*Li
 			service.ConnectedWithGateway = true
 		}
 	}
-	return list
+	return all.sorted()
 }
 
 // ListImported is ListServices for instances of peers, which are sorted by peer. So is the result.
@@ -163,7 +164,7 @@ func ListImported(instances CheckServiceNodes) (list []*ListedService) {
 
 // SummarizeBehindGateway returns a summary for each service behind a gateway, sorted by name. hosts has the names under which
 // clients find the ingress gateways of a service.
-func SummarizeBehindGateway(dump []*ServiceInfo, hosts func(service string) []string) []*ServiceSummary {
+func SummarizeBehindGateway(dump []*ServiceInfo, hosts func(service string) []string) (list []*ServiceSummary) {
 	var instances CheckServiceNodes
 	seen := map[string]bool{} // services with several listeners have their instances several times
 	for _, s := range dump {
@@ -191,5 +192,8 @@ func SummarizeBehindGateway(dump []*ServiceInfo, hosts func(service string) []st
 			}
 		}
 	}
-	return all.sorted()
+	for _, s := range all.sorted() {
+		list = append(list, &s.ServiceSummary)
+	}
+	return list
 }

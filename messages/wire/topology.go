@@ -80,7 +80,7 @@ func linked(instances CheckServiceNodes, sources map[string]string, decisions ma
 	for _, s := range summarize(instances).sorted() {
 		switch s.Kind {
 		case ServiceKindTypical, ServiceKindIngressGateway, ServiceKindAPIGateway:
-			list = append(list, &LinkedSummary{*s, sources[s.Name], decisions[s.Name]})
+			list = append(list, &LinkedSummary{s.ServiceSummary, sources[s.Name], decisions[s.Name]})
 		}
 	}
 	return list

@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -38,9 +39,9 @@ func nodeDump(env *Env, args *wire.DCSpecificRequest, reply *wire.IndexedNodeDum
 // visibleDump returns the nodes that the caller may read, without their hidden services and checks, if they then match the filter.
 // It changes the dump, which was made for this request alone.
 func visibleDump(env *Env, meta *wire.QueryMeta, dump wire.NodeDump, filter *Filter[*wire.NodeInfo]) wire.NodeDump {
-	canRead := func(a acl.Rights, n *wire.NodeInfo) bool { return a.Allows(acl.NodeRead(n.Node)) }
+	canRead := unlessReadsCatalog(env, func(a acl.Rights, n *wire.NodeInfo) bool { return a.Allows(acl.NodeRead(n.Node)) })
 	for _, n := range dump {
-		if canRead(env.rights(), n) {
+		if canRead != nil && canRead(env.rights(), n) {
 			n.Services = visible(env, meta, n.Services, canReadService)
 			n.Checks = visible(env, meta, n.Checks, canReadCheck)
 		}
@@ -48,10 +49,21 @@ func visibleDump(env *Env, meta *wire.QueryMeta, dump wire.NodeDump, filter *Fil
 	return selected(env, meta, dump, canRead, filter.condition())
 }
 
-// ServiceDump returns every instance of every service with its node and checks.
+// ServiceDump returns every instance of every service with its node and checks, or the smaller form that the request names.
 var ServiceDump = Read[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{"Internal.ServiceDump", AnyDC, withPeers(serviceDump)}
 
 func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNodesWithGateways) error {
+	err := dumpInstances(env, args, reply)
+	switch args.Form {
+	case wire.DumpSummaries, wire.DumpHealth:
+		*reply = wire.IndexedNodesWithGateways{Summaries: servicehealth.ListDump(reply, args.Form == wire.DumpHealth), QueryMeta: reply.QueryMeta}
+	case wire.DumpImports:
+		reply.Nodes, reply.Gateways = nil, nil
+	}
+	return err
+}
+
+func dumpInstances(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNodesWithGateways) error {
 	filter, err := compile[wire.CheckServiceNode](env, args.Filter)
 	if err != nil {
 		return err
@@ -60,8 +72,15 @@ func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNod
 	if args.UseServiceKind {
 		kind = &args.ServiceKind
 	}
-	reply.Index, reply.Nodes = env.catalog().ServiceDump(env.Watch, kind)
-	reply.Nodes = selected(env, &reply.QueryMeta, reply.Nodes, canReadInstance, filter.condition())
+	switch {
+	case args.Form == wire.DumpImports && env.readsCatalog(): // otherwise, a hidden instance sets ResultsFilteredByACLs
+		reply.Index = env.View.WatchCatalog(env.Watch)
+	case args.Form != "" && args.PeerName == "" && kind == nil: // summaries do not depend on the order
+		reply.Index, reply.Nodes = env.View.WatchCatalog(env.Watch), env.View.UnsortedDump()
+	default:
+		reply.Index, reply.Nodes = env.catalog().ServiceDump(env.Watch, kind)
+	}
+	reply.Nodes = selected(env, &reply.QueryMeta, reply.Nodes, unlessReadsCatalog(env, canReadInstance), filter.condition())
 	if args.PeerName != "" {
 		return nil
 	}

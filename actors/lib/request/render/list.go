@@ -27,6 +27,10 @@ func List(reply wire.Reply, health wire.HealthFilterType) any {
 		return nonEmpty(MapItems(r.HealthChecks, Check))
 	case *wire.IndexedCheckServiceNodes:
 		return nonEmpty(instances(r.Nodes, health))
+	case *wire.IndexedNodeDump:
+		return nonEmpty(MapItems(slices.Concat(r.Dump, r.ImportedDump), NodeInfo))
+	case *wire.IndexedNodesWithGateways:
+		return nonEmpty(r.Summaries)
 	case *wire.IndexedCoordinates:
 		return nonEmpty(r.Coordinates)
 	case *wire.IndexedDirEntries:
@@ -104,6 +108,13 @@ func Entry(e *wire.DirEntry) *wire.DirEntry {
 func Instance(n wire.CheckServiceNode) wire.CheckServiceNode {
 	n.Checks, n.Service = MapItems(n.Checks, Check), Service(n.Service)
 	return n
+}
+
+// NodeInfo returns a node with empty lists instead of nil.
+func NodeInfo(n *wire.NodeInfo) *wire.NodeInfo {
+	shown := *n
+	shown.Services, shown.Checks = append([]*wire.NodeService{}, n.Services...), append(wire.HealthChecks{}, n.Checks...)
+	return &shown
 }
 
 func instanceWithTags(s *wire.ServiceNode) *wire.ServiceNode {

@@ -3,6 +3,8 @@ package servicehealth
 import (
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"maps"
 	"slices"
 
@@ -10,15 +12,9 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Summary is a service in /v1/internal/ui/services?health. It determines each instance's state without the many passing checks.
+// Summary is a service in /v1/internal/ui/services?health, with access to the checks of its nodes.
 type Summary struct {
-	wire.ListedService
-	// Listed is set if the service appears in lists. As in Consul, mesh proxies do not, unless one fails that has no instance behind it.
-	Listed bool `json:",omitempty"`
-	// Failing maps a node to the instances whose own checks or proxies do not pass, each represented by those checks.
-	Failing map[string][]wire.HealthChecks `json:",omitempty"`
-	// NodeChecks maps a node to its failing checks. Only one of the node's services has them, because their output can be large.
-	NodeChecks map[string]wire.HealthChecks `json:",omitempty"`
+	wire.ListedHealth
 
 	nodes map[string]wire.HealthChecks // the NodeChecks of all services
 }
@@ -26,44 +22,87 @@ type Summary struct {
 // Summaries is the whole response. Its services share their nodes' checks, so they must be decoded through this type.
 type Summaries []*Summary
 
-// UnmarshalJSON implements json.Unmarshaler.
-func (all *Summaries) UnmarshalJSON(data []byte) error {
-	err := json.Unmarshal(data, (*[]*Summary)(all))
+// UnmarshalJSONFrom implements jsonv2.UnmarshalerFrom.
+func (all *Summaries) UnmarshalJSONFrom(in *jsontext.Decoder) error {
+	err := jsonv2.UnmarshalDecode(in, (*[]*Summary)(all), json.ReportErrorsWithLegacySemantics(false)) // saves a pass over the input
 	if err != nil {
 		return err
 	}
+	all.shareNodeChecks()
+	return nil
+}
+
+func (all Summaries) shareNodeChecks() {
 	nodes := map[string]wire.HealthChecks{}
-	for _, s := range *all {
+	for _, s := range all {
 		maps.Copy(nodes, s.NodeChecks)
 		s.nodes = nodes
 	}
-	return nil
+}
+
+// ListDump returns the services of /v1/internal/ui/services. It summarizes the dump's instances, unless a server has already done so.
+func ListDump(dump *wire.IndexedNodesWithGateways, withHealth bool) (list []wire.ListedHealth) {
+	var plain []*wire.ListedService
+	switch {
+	case len(dump.Summaries) > 0:
+		return dump.Summaries
+	case len(dump.Nodes) > 0 && dump.Nodes[0].Service.PeerName != "": // the request names a peer
+		plain = wire.ListImported(dump.Nodes)
+	case withHealth:
+		return listHealth(dump.Nodes, dump.Gateways)
+	default:
+		plain = append(wire.ListServices(dump.Nodes, dump.Gateways), wire.ListImported(dump.ImportedNodes)...)
+	}
+	list = make([]wire.ListedHealth, len(plain))
+	for i, s := range plain {
+		list[i].ListedService = *s
+	}
+	return list
 }
 
 // Summarize returns the services of a datacenter's instances, sorted by name. It does not modify its arguments.
 func Summarize(instances wire.CheckServiceNodes, gateways []*wire.GatewayService) (all Summaries) {
-	instances = withOneSpelling(instances)
-	byName, nodes := map[string]*Summary{}, map[string]wire.HealthChecks{}
-	for _, s := range wire.ListServices(instances, gateways) {
-		byName[s.Name] = &Summary{
-			ListedService: *s, Listed: s.InstanceCount == 0,
-			Failing: map[string][]wire.HealthChecks{}, NodeChecks: map[string]wire.HealthChecks{}, nodes: nodes,
-		}
-		all = append(all, byName[s.Name])
+	for _, s := range listHealth(instances, gateways) {
+		all = append(all, &Summary{ListedHealth: s})
 	}
-	for _, orphan := range LinkProxies(instances) {
+	all.shareNodeChecks()
+	return all
+}
+
+func listHealth(instances wire.CheckServiceNodes, gateways []*wire.GatewayService) []wire.ListedHealth {
+	instances = withOneSpelling(instances)
+	plain := wire.ListServices(instances, gateways)
+	all, byName := make([]wire.ListedHealth, len(plain)), make(map[string]*wire.ListedHealth, len(plain))
+	for i, s := range plain {
+		all[i].ListedService, all[i].Listed, byName[s.Name] = *s, s.InstanceCount == 0, &all[i]
+	}
+	for _, orphan := range AddProxyChecks(pointersTo(instances), failingByNode(instances)) {
 		byName[orphan.Service.Service].Listed = true
 	}
 	for _, n := range instances {
-		s := byName[n.Service.Service]
-		s.Listed = s.Listed || n.Service.Kind != wire.ServiceKindConnectProxy
-		s.addFailing(n.Node.Node, n.Checks)
+		if n.Service.Kind != wire.ServiceKindConnectProxy {
+			byName[n.Service.Service].Listed = true
+		}
+	}
+	recorded := map[string]bool{}
+	for _, n := range failingByNode(instances) {
+		addFailing(byName[n.Service.Service], n.Node.Node, n.Checks, recorded)
 	}
 	return all
 }
 
-// addFailing records the checks of one instance that do not pass.
-func (s *Summary) addFailing(node string, checks wire.HealthChecks) {
+// failingByNode returns the instances with a check that does not pass, sorted by node and ID.
+func failingByNode(instances wire.CheckServiceNodes) []*wire.CheckServiceNode {
+	failing := slices.DeleteFunc(pointersTo(instances), func(n *wire.CheckServiceNode) bool { return Reason(n.Checks) == nil })
+	slices.SortStableFunc(failing, func(a, b *wire.CheckServiceNode) int {
+		x, y := KeyOf(a), KeyOf(b)
+		return cmp.Or(cmp.Compare(x.node, y.node), cmp.Compare(x.id, y.id))
+	})
+	return failing
+}
+
+// addFailing records the checks of one instance that do not pass. recorded holds the nodes whose own checks a service already has.
+func addFailing(s *wire.ListedHealth, node string, checks wire.HealthChecks, recorded map[string]bool) {
 	var own, ofNode wire.HealthChecks
 	for _, c := range checks {
 		switch {
@@ -75,31 +114,48 @@ func (s *Summary) addFailing(node string, checks wire.HealthChecks) {
 		}
 	}
 	if own != nil {
-		s.Failing[node] = append(s.Failing[node], own)
+		s.Failing = with(s.Failing, node, append(s.Failing[node], own))
 	}
-	if ofNode != nil && s.nodes[node] == nil {
-		s.nodes[node], s.NodeChecks[node] = ofNode, ofNode
+	if ofNode != nil && !recorded[node] {
+		s.NodeChecks, recorded[node] = with(s.NodeChecks, node, ofNode), true
 	}
+}
+
+// with sets a key in a map that may be nil.
+func with[V any](m map[string]V, key string, value V) map[string]V {
+	if m == nil {
+		return map[string]V{key: value}
+	}
+	m[key] = value
+	return m
 }
 
 // LinkProxies is AddProxyChecks for one list that contains both instances and proxies.
 func LinkProxies(instances wire.CheckServiceNodes) (orphans []*wire.CheckServiceNode) {
+	all := pointersTo(instances)
+	return AddProxyChecks(all, all)
+}
+
+func pointersTo(instances wire.CheckServiceNodes) []*wire.CheckServiceNode {
 	all := make([]*wire.CheckServiceNode, len(instances))
 	for i := range instances {
 		all[i] = &instances[i]
 	}
-	return AddProxyChecks(all, all)
+	return all
 }
 
 // withOneSpelling returns a copy in which service names that differ only in case are equal, as they are for a lookup by name.
 func withOneSpelling(instances wire.CheckServiceNodes) wire.CheckServiceNodes {
+	instances = slices.Clone(instances)
+	if !slices.ContainsFunc(instances, hasUpperCase) {
+		return instances
+	}
 	names := map[string]string{}
 	for _, n := range instances {
 		key := identity.Fold(n.Service.Service)
 		names[key] = max(names[key], n.Service.Service) // prefers lower case
 	}
 	spell := func(name string) string { return cmp.Or(names[identity.Fold(name)], name) }
-	instances = slices.Clone(instances)
 	for i, n := range instances {
 		name, destination := spell(n.Service.Service), spell(n.Service.Proxy.DestinationServiceName)
 		if name != n.Service.Service || destination != n.Service.Proxy.DestinationServiceName {
@@ -109,6 +165,11 @@ func withOneSpelling(instances wire.CheckServiceNodes) wire.CheckServiceNodes {
 		}
 	}
 	return instances
+}
+
+func hasUpperCase(n wire.CheckServiceNode) bool {
+	name, destination := n.Service.Service, n.Service.Proxy.DestinationServiceName
+	return identity.Fold(name) != name || identity.Fold(destination) != destination
 }
 
 // InstanceChecks returns the failing checks of each instance, in the order of Nodes.
