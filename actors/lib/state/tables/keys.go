@@ -2,6 +2,8 @@ package tables
 
 import (
 	"bytes"
+	"cmp"
+	"crypto/sha256"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -59,7 +61,7 @@ var withoutNUL = strings.NewReplacer("\x00", "\x01\x01", "\x01", "\x01\x02")
 // keyList has the keys of a row in all indexes of its table. They are parts of one text, so they are one object in memory.
 type keyList struct {
 	text []byte
-	keys []keyPart // the ID is the first
+	keys []keyPart // sorted by tree and text, so the ID is the first
 }
 
 // keyPart is a key in keyList.text.
@@ -75,24 +77,36 @@ func (l *keyList) set(indexes []*Index, row any, id []string) {
 		ix := indexes[tree]
 		switch fields := ix.Fields(row); {
 		case ix.Many:
+			from, suffix := len(l.keys), shortID(l.bytes(l.keys[0]))
 			for _, f := range fields {
-				l.add(ix, tree, f)
+				l.add(ix, tree, suffix, f)
 			}
+			slices.SortFunc(l.keys[from:], func(a, b keyPart) int { return bytes.Compare(l.bytes(a), l.bytes(b)) })
 		case len(fields) > 0:
-			l.add(ix, tree, fields...)
+			l.add(ix, tree, l.bytes(l.keys[0]), fields...)
 		}
 	}
 }
 
-func (l *keyList) add(ix *Index, tree int, fields ...string) {
+// shortID replaces the end of a long ID with its hash. Otherwise a row with many keys would need memory quadratic in its size.
+func shortID(id []byte) []byte {
+	if len(id) <= 2*keySize {
+		return id
+	}
+	sum := sha256.Sum256(id)
+	return slices.Concat(id[:2*keySize], sum[:])
+}
+
+func (l *keyList) add(ix *Index, tree int, id []byte, fields ...string) {
 	begin := len(l.text)
 	if l.text = ix.appendKey(l.text, fields...); !ix.Unique {
-		l.text = append(l.text, l.bytes(l.keys[0])...)
+		l.text = append(l.text, id...)
 	}
 	l.keys = append(l.keys, keyPart{tree, begin, len(l.text)})
 }
 
 // has reports whether a key is in the list.
 func (l *keyList) has(tree int, key []byte) bool {
-	return slices.ContainsFunc(l.keys, func(k keyPart) bool { return k.tree == tree && bytes.Equal(l.bytes(k), key) })
+	_, found := slices.BinarySearchFunc(l.keys, key, func(k keyPart, key []byte) int { return cmp.Or(k.tree-tree, bytes.Compare(l.bytes(k), key)) })
+	return found
 }
