@@ -79,5 +79,5 @@ func (d *Decisions) Access(source wire.IntentionSource, destination string) Acce
 	for _, at := range d.positions(source, destination) {
 		matching = append(matching, d.all[at])
 	}
-	return NewPolicy(matching, Settings{DefaultDeny: d.deny, summary: true}).Access(source)
+	return newPolicy(matching, Settings{DefaultDeny: d.deny, Summary: true}, d.compiled).Access(source)
 }

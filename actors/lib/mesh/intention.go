@@ -54,6 +54,7 @@ type Decisions struct {
 	all      []*wire.Intention
 	position map[pair]int
 	deny     bool
+	compiled map[*wire.Intention][]Step // Access fills it, and so must not be called concurrently
 }
 
 type pair struct {
@@ -63,7 +64,7 @@ type pair struct {
 
 // NewDecisions prepares the decisions of intentions, which are sorted: see wire.Intentions.
 func NewDecisions(all []*wire.Intention, deny bool) *Decisions {
-	d := &Decisions{all, make(map[pair]int, len(all)), deny}
+	d := &Decisions{all, make(map[pair]int, len(all)), deny, map[*wire.Intention][]Step{}}
 	for at, i := range slices.Backward(all) {
 		d.position[pair{i.Source(), i.DestinationName}] = at
 	}

@@ -30,7 +30,7 @@ type Settings struct {
 	// each of these peers apply to all of them. Optional.
 	TrustDomains map[string]string
 
-	summary bool // only Access is called, so the steps need no matchers
+	Summary bool // only Decide and Access are called, so the steps need no matchers and no exact conditions
 }
 
 // Rule is an intention that decides for at least one caller.
@@ -54,7 +54,12 @@ type Step struct {
 
 // NewPolicy builds the policy from the intentions that match one destination, sorted as by wire.Intentions.
 func NewPolicy(list []*wire.Intention, s Settings) *Policy {
-	p := &Policy{Settings: s, bySource: make(map[wire.IntentionSource]*Rule, len(list)), compiled: map[*wire.Intention][]Step{}}
+	return newPolicy(list, s, map[*wire.Intention][]Step{})
+}
+
+// newPolicy adds to compiled, which policies with equal settings can share.
+func newPolicy(list []*wire.Intention, s Settings, compiled map[*wire.Intention][]Step) *Policy {
+	p := &Policy{Settings: s, bySource: make(map[wire.IntentionSource]*Rule, len(list)), compiled: compiled}
 	list = p.ordered(list)
 	for _, in := range list {
 		rule := &Rule{Intention: in, From: p.caller(in.Source())}
@@ -108,7 +113,7 @@ func (p *Policy) steps(in *wire.Intention) (steps []Step) {
 		return steps
 	}
 	add := func(s Step) {
-		if !p.summary {
+		if !p.Summary {
 			s.matcher = s.Matcher()
 		}
 		steps = append(steps, s)
@@ -121,6 +126,9 @@ func (p *Policy) steps(in *wire.Intention) (steps []Step) {
 		if err := match.CheckPermission(permission); err != nil {
 			p.Problems = append(p.Problems, fmt.Errorf("permission %d of the intention %s denies all requests until it is corrected: %w", i+1, in, err))
 			permission = &api.IntentionPermission{}
+		}
+		if p.Summary && match.IsSelective(permission) { // Access treats all of these alike, and this condition is cheap to translate
+			permission = &api.IntentionPermission{Action: permission.Action, JWT: permission.JWT, HTTP: &api.IntentionHTTPPermission{Methods: []string{"GET"}}}
 		}
 		if permission.Action != api.IntentionActionAllow {
 			add(Step{Condition: match.Restricting(permission, p.Normalization), Permission: i + 1})

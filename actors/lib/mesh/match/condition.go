@@ -1,7 +1,8 @@
 package match
 
 import (
-	"regexp"
+	"regexp/syntax"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
@@ -96,12 +97,23 @@ func CheckPermission(p *api.IntentionPermission) error {
 		return nil
 	}
 	for _, h := range p.HTTP.Header {
-		if _, err := regexp.Compile(h.Regex); err != nil {
+		if _, err := syntax.Parse(h.Regex, syntax.Perl); err != nil {
 			return err
 		}
 	}
-	_, err := regexp.Compile(p.HTTP.PathRegex)
+	_, err := syntax.Parse(p.HTTP.PathRegex, syntax.Perl)
 	return err
+}
+
+// IsSelective reports that a permission certainly misses some requests: it names a method, a header, or text in a path's regex.
+func IsSelective(p *api.IntentionPermission) bool {
+	if p.HTTP == nil {
+		return false
+	}
+	isText := func(re *syntax.Regexp) bool { return re.Op == syntax.OpLiteral && string(re.Rune) != "/" }
+	re, err := syntax.Parse(p.HTTP.PathRegex, syntax.Perl)
+	return len(p.HTTP.Methods)+len(p.HTTP.Header) > 0 ||
+		err == nil && p.HTTP.PathExact+p.HTTP.PathPrefix == "" && (isText(re) || re.Op == syntax.OpConcat && slices.ContainsFunc(re.Sub, isText))
 }
 
 // Matcher compiles the condition.
