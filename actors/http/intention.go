@@ -21,8 +21,7 @@ import (
 // The routes below /v1/connect/intentions:
 // https://developer.hashicorp.com/consul/api-docs/connect/intentions. An intention says whether
 // one service may connect to another. Intentions are stored in config entries, one for each
-// destination. A read of the intentions with a destination looks at its entry and at that of all services, other reads look at all
-// entries.
+// destination.
 var (
 	intentionList = query[wire.IntentionListRequest, wire.IndexedIntentions]{
 		read: endpoint.IntentionList, noConsistencyHeader: true,
@@ -80,7 +79,7 @@ var (
 		for _, s := range []wire.IntentionSource{source, {Name: source.String()}} { // peer:PEER/SERVICE may be stored as a local name
 			for _, i := range all {
 				if i.Source() == s && i.DestinationName == destination {
-					return &shownIntention{i}, nil
+					return showIntention(i), nil
 				}
 			}
 		}
@@ -93,7 +92,7 @@ var (
 		}
 		for _, i := range wire.Intentions(entries) {
 			if i.ID == r.pathSuffix {
-				return &shownIntention{i}, nil
+				return showIntention(i), nil
 			}
 		}
 		return nil, newError(http.StatusNotFound, wire.ErrIntentionNotFound.Error())
@@ -102,38 +101,28 @@ var (
 
 // shownIntention is an intention in the form in which the API shows it: without the times that it does
 // not have, and with the hash that clients compare.
-type shownIntention struct{ *wire.Intention }
+type shownIntention struct {
+	CreatedAt, UpdatedAt time.Time `json:",omitzero"`
+	Hash                 []byte    `json:",omitempty"`
+	*wire.Intention
+}
 
-// MarshalJSON implements json.Marshaler.
-func (s *shownIntention) MarshalJSON() ([]byte, error) {
-	given := func(t time.Time) *time.Time {
-		if t.IsZero() {
-			return nil
-		}
-		return &t
-	}
-	var hash []byte
-	if s.ID != "" { // as in Consul
-		content := *s.Intention
+func showIntention(i *wire.Intention) *shownIntention {
+	shown := &shownIntention{CreatedAt: i.CreatedAt, UpdatedAt: i.UpdatedAt, Intention: i}
+	if i.ID != "" { // as in Consul
+		content := *i
 		content.CreateIndex, content.ModifyIndex = 0, 0
-		text, err := json.Marshal(content)
-		if err != nil {
-			return nil, err
-		}
+		text, _ := json.Marshal(content) // encoding the response reports the same error
 		sum := sha256.Sum256(text)
-		hash = sum[:]
+		shown.Hash = sum[:]
 	}
-	return json.Marshal(struct {
-		CreatedAt, UpdatedAt *time.Time `json:",omitempty"`
-		Hash                 []byte     `json:",omitempty"`
-		*wire.Intention
-	}{given(s.CreatedAt), given(s.UpdatedAt), hash, s.Intention})
+	return shown
 }
 
 func shownIntentions(list []*wire.Intention) []*shownIntention {
 	shown := make([]*shownIntention, len(list))
 	for i, intention := range list {
-		shown[i] = &shownIntention{intention}
+		shown[i] = showIntention(intention)
 	}
 	return shown
 }
@@ -145,6 +134,8 @@ func intentionQuery(show func(*request, []wire.ConfigEntry) (any, error)) handle
 		read: endpoint.ConfigEntryList, plainErrors: true,
 		args: func(r *request, args *wire.ConfigEntryQuery) error {
 			args.Kind, args.Datacenter, args.Filter = wire.IntentionKind, r.datacenter(), ""
+			args.IntentionID = r.pathSuffix
+			args.Destination, _ = wire.ParseServiceName(r.param("destination")) // show reports an invalid name
 			return nil
 		},
 		show: func(r *request, reply *wire.IndexedConfigEntries) (*answer, error) {

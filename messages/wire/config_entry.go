@@ -135,6 +135,8 @@ type ConfigEntryQuery struct {
 	Kind       string
 	Name       string
 	Datacenter string
+	// IntentionID, or else Destination, narrows a list of service-intentions. Consul's servers and earlier releases ignore both.
+	Destination, IntentionID string `codec:",omitempty"`
 	QueryOptions
 }
 

@@ -77,6 +77,11 @@ var (
 // Earlier releases stored intentions of other namespaces and partitions, and applied them to the default one. These allow nothing: an
 // unconditional allow is omitted, and any other becomes a deny, because omitting it could admit requests that it used to reject.
 func Intentions(entries []ConfigEntry) []*Intention {
+	return IntentionsWhere(entries, func(IntentionSource) bool { return true })
+}
+
+// IntentionsWhere is Intentions for the wanted sources only.
+func IntentionsWhere(entries []ConfigEntry, wanted func(IntentionSource) bool) []*Intention {
 	list := []*Intention{}
 	for _, entry := range entries {
 		e, ok := PlainEntry(entry).(*ServiceIntentions)
@@ -84,6 +89,9 @@ func Intentions(entries []ConfigEntry) []*Intention {
 			continue
 		}
 		for _, s := range e.Sources {
+			if !wanted(IntentionSource{Peer: s.Peer, Name: s.Name}) {
+				continue
+			}
 			i := intention(e, s)
 			if !identity.IncludesDefault(e.Namespace, e.Partition, s.Namespace, s.Partition) {
 				if i.Action == api.IntentionActionAllow && i.JWT == nil {

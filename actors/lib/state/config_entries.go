@@ -173,13 +173,18 @@ func (q *Queries) ConfigEntry(ws memdb.WatchSet, kind, name string) (uint64, wir
 
 // ConfigEntries returns the entries of a kind, sorted by name.
 func (q *Queries) ConfigEntries(ws memdb.WatchSet, kind string) (uint64, []wire.ConfigEntry) {
-	ch, all := scanWatch[configEntry](q.tx, tableConfigEntries, byKind, kind)
-	watch(ws, ch)
 	var entries []wire.ConfigEntry
-	for row := range all {
+	for row := range scan[configEntry](q.tx, tableConfigEntries, byKind, kind) {
 		entries = append(entries, row.whole)
 	}
-	return q.maxIndex(tableConfigEntries), entries
+	return q.WatchConfigEntries(ws, kind), entries
+}
+
+// WatchConfigEntries is ConfigEntries without the entries.
+func (q *Queries) WatchConfigEntries(ws memdb.WatchSet, kind string) uint64 {
+	ch, _ := scanWatch[configEntry](q.tx, tableConfigEntries, byKind, kind)
+	watch(ws, ch)
+	return q.maxIndex(tableConfigEntries)
 }
 
 // AllConfigEntries returns the entries of all kinds.

@@ -133,7 +133,7 @@ func (tx *Tx) createIntention(m *wire.IntentionMutation) error {
 
 func (tx *Tx) changeIntentionByID(op wire.IntentionOp, m *wire.IntentionMutation) error {
 	verb := map[wire.IntentionOp]string{wire.IntentionUpdate: "modify", wire.IntentionDelete: "delete"}[op]
-	for row := range scan[configEntry](tx.tx, tableConfigEntries, byKind, wire.IntentionKind) {
+	for row := range scan[configEntry](tx.tx, tableConfigEntries, byMention, m.ID) {
 		e, _ := row.ConfigEntry.(*wire.ServiceIntentions)
 		sources := sourcesOf(e)
 		at := slices.IndexFunc(sources, func(s *api.SourceIntention) bool { return m.ID != "" && s.LegacyID == m.ID })

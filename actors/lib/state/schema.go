@@ -210,6 +210,7 @@ func ownTables() []tableSchema {
 		table(tableConfigEntries,
 			awaited(byID, fold(func(r *configEntry) []string { return []string{r.GetKind(), r.GetName()} })),
 			leading(byKind),
+			nonUnique(byMention, foldEach((*configEntry).mentions)),
 			nonUnique(byTarget, exactEach(func(r *configEntry) []string { return targetKeys(r.ConfigEntry) }))),
 		instancesTable(),
 		table(tableUsage,
@@ -270,6 +271,7 @@ func servicesTable() tableSchema {
 		nonUnique(byAddress, exact(func(r *nodeService) []string { return addressKey(r.Service.Address) })),
 		nonUnique(byService, fold(func(r *nodeService) []string { return []string{r.Service.Service} })),
 		nonUnique(byConnect, fold(func(r *nodeService) []string { return connectName(r.Service) })),
+		nonUnique(byMention, foldEach((*nodeService).mentions)),
 		nonUnique(byKind, fold(func(r *nodeService) []string { return optional(string(r.Service.Kind)) })))
 }
 

@@ -70,11 +70,10 @@ func (q *Queries) UpstreamsOf(name string) (names []string) {
 // chain leads to it.
 func (q *Queries) DownstreamsOf(name, datacenter string) (names []string) {
 	leads := q.leadingTo(name, datacenter)
-	for row := range q.servicesOfKind(wire.ServiceKindConnectProxy) {
-		for upstream := range localUpstreams(row.Service) {
-			if leads[identity.KeyOf(upstream)] {
+	for upstream := range q.proposed("", "", nil).chainsThrough(name) {
+		for row := range scan[nodeService](q.tx, tableServices, byMention, upstream) {
+			if row.Service.Kind == wire.ServiceKindConnectProxy && upstream != wire.WildcardName && leads[identity.KeyOf(upstream)] {
 				names = append(names, row.Service.Proxy.DestinationServiceName)
-				break
 			}
 		}
 	}

@@ -104,6 +104,7 @@ func applyIntention(ctx context.Context, a Access, args *wire.IntentionRequest, 
 		return err
 	}
 	var change IntentionChange
+	query := wire.ConfigEntryQuery{Datacenter: args.Datacenter, Destination: i.DestinationName, IntentionID: i.ID}
 	switch args.Op {
 	case wire.IntentionCreate:
 		if i.ID != "" {
@@ -116,7 +117,7 @@ func applyIntention(ctx context.Context, a Access, args *wire.IntentionRequest, 
 		i.ID = id
 		change = SetIntention(i)
 	case wire.IntentionUpsert:
-		i.ID = ""
+		i.ID, query.IntentionID = "", ""
 		change = SetIntention(i)
 	case wire.IntentionUpdate:
 		change = UpdateIntention(i)
@@ -128,15 +129,15 @@ func applyIntention(ctx context.Context, a Access, args *wire.IntentionRequest, 
 	if cas {
 		change = a.ifUnchanged(i, change)
 	}
-	if err := a.ChangeIntentions(ctx, args.Datacenter, change); err != nil {
+	if err := a.ChangeIntentions(ctx, query, change); err != nil {
 		return err
 	}
 	*reply = i.ID
 	return nil
 }
 
-// IntentionChange returns the config entry of a destination as it is to be, given all entries that
-// hold intentions. nil: nothing changes.
+// IntentionChange returns the config entry of a destination as it is to be, given a list that
+// includes its current entry. nil: nothing changes.
 type IntentionChange func([]wire.ConfigEntry) (*wire.ServiceIntentions, error)
 
 // ifUnchanged makes a change conditional on the ModifyIndex of i. The entry's own check-and-set covers the time until the write.
@@ -233,16 +234,16 @@ var errIntentionsBusy = errors.New("other clients keep changing the intentions o
 // others than in the primary datacenter.
 var errIntentionsOfCopy = fmt.Errorf("%w. If the servers of this datacenter use a different primary_datacenter, set the same value on this agent", errIntentionsBusy)
 
-// ChangeIntentions reads the config entries that hold intentions, and writes the entry that change
+// ChangeIntentions reads the config entries that hold the intentions of a query, and writes the entry that change
 // returns. If change returns nil, it writes nothing. It tries again if another client has changed
 // the entry meanwhile.
-func (a Access) ChangeIntentions(ctx context.Context, datacenter string, change IntentionChange) error {
-	primary := a.PrimaryDatacenter()
+func (a Access) ChangeIntentions(ctx context.Context, query wire.ConfigEntryQuery, change IntentionChange) error {
+	primary, datacenter := a.PrimaryDatacenter(), query.Datacenter
 	if primary != a.cfg.Datacenter { // check-and-set needs the primary's index, which differs from a replica's
 		datacenter = primary
 	}
 	for range maxIntentionTries {
-		args := &wire.ConfigEntryQuery{Kind: wire.IntentionKind, Datacenter: datacenter}
+		args := &wire.ConfigEntryQuery{Kind: wire.IntentionKind, Datacenter: datacenter, Destination: query.Destination, IntentionID: query.IntentionID}
 		var all wire.IndexedConfigEntries
 		if err := Read(ctx, a, endpoint.ConfigEntryList, args, &all); err != nil {
 			return err

@@ -88,7 +88,7 @@ func TestWritesWaitForIntentionMigration(t *testing.T) {
 				t.Fatal(err)
 			}
 			deny := dispatch.SetIntention(&wire.Intention{SourceName: "a", DestinationName: "web", Action: "deny"})
-			if err := s.inv.As(anonymous).ChangeIntentions(t.Context(), "dc1", deny); (err == nil) != (op == wire.IntentionDeleteAll) {
+			if err := s.inv.As(anonymous).ChangeIntentions(t.Context(), wire.ConfigEntryQuery{Datacenter: "dc1", Destination: "web"}, deny); (err == nil) != (op == wire.IntentionDeleteAll) {
 				t.Errorf("after %s: %v", op, err)
 			}
 		}

@@ -48,6 +48,12 @@ func configEntryList(env *Env, args *wire.ConfigEntryQuery, reply *wire.IndexedC
 		return err
 	}
 	reply.Kind = args.Kind
+	if args.Kind == wire.IntentionKind && args.Destination+args.IntentionID != "" {
+		reply.Index = watchIntentions(env)
+		// ResultsFilteredByACLs would reveal whether a hidden entry matches.
+		reply.Entries = visible(env, new(wire.QueryMeta), entriesOfIntention(env, args.IntentionID, args.Destination), canReadEntry)
+		return nil
+	}
 	reply.Index, reply.Entries = env.View.ConfigEntries(env.Watch, args.Kind)
 	env.changedWith(state.ConfigEntries, args.Kind)
 	reply.Entries = selected(env, &reply.QueryMeta, reply.Entries, canReadEntry, func(e wire.ConfigEntry) bool {

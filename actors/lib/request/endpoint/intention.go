@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/hashicorp/consul/api"
@@ -27,10 +28,25 @@ var (
 // dataOrigin says that intentions are config entries, as since Consul 1.9.
 const dataOrigin = "config"
 
-// intentions returns all intentions, and the entries that hold them.
-func intentions(env *Env) (index uint64, entries []wire.ConfigEntry) {
+// watchIntentions watches all intentions, and returns the reply's index.
+func watchIntentions(env *Env) uint64 {
 	env.changedWith(state.ConfigEntries, wire.IntentionKind)
-	return env.View.ConfigEntries(env.Watch, wire.IntentionKind)
+	return env.View.WatchConfigEntries(env.Watch, wire.IntentionKind)
+}
+
+// entriesOfIntention returns the entries that hold an ID or, if that is empty, a destination's entry.
+func entriesOfIntention(env *Env, id, destination string) []wire.ConfigEntry {
+	if id != "" {
+		return env.View.IntentionEntriesWith(id)
+	}
+	return env.View.IntentionEntriesTo(destination)
+}
+
+// intentionsFrom returns the intentions in entries that match connections from a local service.
+func intentionsFrom(entries []wire.ConfigEntry, source string) []*wire.Intention {
+	return wire.IntentionsWhere(entries, func(s wire.IntentionSource) bool {
+		return s.Peer == "" && (s.Name == source || s.Name == wire.WildcardName)
+	})
 }
 
 func intentionList(env *Env, args *wire.IntentionListRequest, reply *wire.IndexedIntentions) error {
@@ -38,8 +54,8 @@ func intentionList(env *Env, args *wire.IntentionListRequest, reply *wire.Indexe
 	if err != nil {
 		return err
 	}
-	index, entries := intentions(env)
-	reply.Index, reply.DataOrigin = index, dataOrigin
+	_, entries := env.View.ConfigEntries(nil, wire.IntentionKind)
+	reply.Index, reply.DataOrigin = watchIntentions(env), dataOrigin
 	reply.Intentions = selected(env, &reply.QueryMeta, wire.Intentions(entries), canReadIntention, filter.condition())
 	return nil
 }
@@ -55,9 +71,8 @@ func intentionGet(env *Env, args *wire.IntentionQueryRequest, reply *wire.Indexe
 			return err
 		}
 	}
-	index, entries := intentions(env)
-	reply.Index, reply.DataOrigin = index, dataOrigin
-	for _, i := range wire.Intentions(entries) {
+	reply.Index, reply.DataOrigin = watchIntentions(env), dataOrigin
+	for _, i := range wire.Intentions(entriesOfIntention(env, args.IntentionID, cmp.Or(args.Exact, &wire.IntentionPair{}).DestinationName)) {
 		exact := args.Exact != nil && i.Source() == args.Exact.Source() && i.DestinationName == args.Exact.DestinationName
 		if args.IntentionID != "" && i.ID == args.IntentionID || args.IntentionID == "" && exact {
 			if !canReadIntention(env.rights(), i) {
@@ -89,11 +104,9 @@ func intentionMatch(env *Env, args *wire.IntentionQueryRequest, reply *wire.Inde
 		}
 		return nil
 	}
-	index, entries := intentions(env)
-	all := wire.Intentions(entries)
-	reply.Index = index
+	reply.Index = watchIntentions(env)
 	for _, e := range args.Match.Entries {
-		reply.Matches = append(reply.Matches, mesh.Matching(all, wire.IntentionSource{Name: e.Name}, ""))
+		reply.Matches = append(reply.Matches, intentionsFrom(env.View.IntentionEntriesWith(e.Name, wire.WildcardName), e.Name))
 	}
 	return nil
 }
@@ -129,7 +142,7 @@ func intentionCheck(env *Env, args *wire.IntentionQueryRequest, reply *wire.Inte
 	}
 	matching := intentionsTo(env, args.Check.DestinationName, new(wire.QueryMeta))
 	domains := sharedTrustDomain(env, args.Check.SourcePeer, args.Check.DestinationName)
-	d := mesh.NewPolicy(matching, mesh.Settings{DefaultDeny: env.DenyIntentions, TrustDomains: domains}).Decide(args.Check.Source())
+	d := mesh.NewPolicy(matching, mesh.Settings{DefaultDeny: env.DenyIntentions, TrustDomains: domains, Summary: true}).Decide(args.Check.Source())
 	reply.Allowed, reply.ByDefault = d.Allowed, d.By == nil
 	if env.allows(acl.IntentionRead(args.Check.DestinationName)) {
 		reply.TrustDomains = domains

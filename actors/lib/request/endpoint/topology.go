@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/mesh"
@@ -21,22 +22,27 @@ func serviceTopology(env *Env, args *wire.ServiceSpecificRequest, reply *wire.In
 		return err
 	}
 	reply.Index = env.View.WatchMesh(env.Watch)
-	_, entries := env.View.ConfigEntries(nil, wire.IntentionKind)
 	service := args.ServiceName
 	t := &wire.ServiceTopology{MetricsProtocol: env.View.Protocol(service, args.ServiceKind)}
-	up := linkedServices{env, mesh.NewDecisions(wire.Intentions(entries), env.DenyIntentions), func(other string) (string, string) { return service, other }, map[string]string{}}
-	down := linkedServices{env, up.intentions, func(other string) (string, string) { return other, service }, map[string]string{}}
-
 	followsIntentions := false
 	if args.ServiceKind == wire.ServiceKindTypical {
 		t.TransparentProxy, followsIntentions = env.proxiesOf(service)
 	}
-	up.add(env.View.UpstreamsOf(service), wire.TopologyRegistration)
+	upstreams := env.View.UpstreamsOf(service)
+	entries := env.View.IntentionEntriesTo(append(upstreams, wire.WildcardName)...)
 	if followsIntentions {
-		up.addAllowed(service)
+		entries = env.View.IntentionEntriesWith(service, wire.WildcardName)
+	}
+	from, to := intentionsFrom(entries, service), wire.Intentions(env.View.IntentionEntriesTo(service, wire.WildcardName))
+	up := linkedServices{env, mesh.NewDecisions(from, env.DenyIntentions), func(other string) (string, string) { return service, other }, map[string]string{}}
+	down := linkedServices{env, mesh.NewDecisions(to, env.DenyIntentions), func(other string) (string, string) { return other, service }, map[string]string{}}
+
+	up.add(upstreams, wire.TopologyRegistration)
+	if followsIntentions {
+		up.addAllowed(service, from, func() []string { _, all := env.View.MeshServices(nil); return all })
 	}
 	down.add(env.View.DownstreamsOf(service, args.Datacenter), wire.TopologyRegistration)
-	down.addAllowed(service)
+	down.addAllowed(service, to, env.View.TransparentServices)
 	for name, source := range down.sources {
 		if _, follows := env.proxiesOf(name); !follows && source != wire.TopologyRegistration {
 			delete(down.sources, name) // it connects to its configured upstreams only
@@ -107,10 +113,16 @@ func (l *linkedServices) add(names []string, source string) {
 	}
 }
 
-// addAllowed adds the services that intentions allow on this side.
-func (l *linkedServices) addAllowed(service string) {
-	_, candidates := l.env.View.MeshServices(nil)
-	for _, name := range candidates {
+// addAllowed adds the services that intentions allow on this side. others lists the candidates that no intention names.
+func (l *linkedServices) addAllowed(service string, intentions []*wire.Intention, others func() []string) {
+	var candidates []string
+	if _, allowed := l.decide(wire.WildcardName); allowed {
+		candidates = others()
+	}
+	for _, i := range intentions {
+		candidates = append(candidates, i.SourceName, i.DestinationName)
+	}
+	for _, name := range l.env.View.MeshServicesAmong(candidates) {
 		decision, allowed := l.decide(name)
 		if !allowed || name == service || l.sources[name] != "" {
 			continue
@@ -174,13 +186,12 @@ func gatewayIntentions(env *Env, args *wire.IntentionQueryRequest, reply *wire.I
 		return err
 	}
 	index, services := env.View.GatewayServices(env.Watch, gateway)
-	changed, entries := env.View.ConfigEntries(env.Watch, wire.IntentionKind)
-	reply.Index = max(index, changed, 1)
-	concerned := slices.DeleteFunc(wire.Intentions(entries), func(i *wire.Intention) bool {
-		return !slices.ContainsFunc(services, func(s *wire.GatewayService) bool {
-			return i.DestinationName == wire.WildcardName || i.DestinationName == s.Service.Name
-		})
-	})
-	reply.Intentions = visible(env, &reply.QueryMeta, concerned, canReadIntention)
+	reply.Index = max(index, env.View.WatchConfigEntries(env.Watch, wire.IntentionKind), 1)
+	names := map[string]bool{}
+	for _, s := range services {
+		names[s.Service.Name], names[wire.WildcardName] = true, true
+	}
+	entries := slices.DeleteFunc(env.View.IntentionEntriesTo(slices.Collect(maps.Keys(names))...), func(e wire.ConfigEntry) bool { return !names[e.GetName()] })
+	reply.Intentions = visible(env, &reply.QueryMeta, wire.Intentions(entries), canReadIntention)
 	return nil
 }

@@ -35,13 +35,12 @@ func fillUpstreams(env *Env, args *wire.ServiceSpecificRequest, reply *wire.Inde
 	if err := env.may(acl.ServiceRead(args.ServiceName)); err != nil {
 		return err
 	}
-	changed, entries := env.View.ConfigEntries(env.Watch, wire.IntentionKind)
-	reply.Index = max(index, changed)
+	reply.Index = max(index, env.View.WatchConfigEntries(env.Watch, wire.IntentionKind))
 	source := wire.IntentionSource{Name: args.ServiceName}
-	all := mesh.Matching(wire.Intentions(entries), source, "")
+	decisions := mesh.NewDecisions(intentionsFrom(env.View.IntentionEntriesWith(source.Name, wire.WildcardName), source.Name), env.DenyIntentions)
 	reply.Services = []wire.ServiceName{}
 	for _, name := range names {
-		if name != args.ServiceName && mesh.Decide(all, source, name, env.DenyIntentions).AllowsSome() {
+		if name != args.ServiceName && decisions.Decide(source, name).AllowsSome() {
 			reply.Services = append(reply.Services, wire.ServiceName{Name: name})
 		}
 	}
