@@ -2,17 +2,15 @@ package http
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
-	"time"
 
 	"github.com/hashicorp/go-uuid"
 
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/request/operations"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -29,10 +27,7 @@ var (
 			args.Datacenter = r.datacenter()
 			return nil
 		},
-		show: func(_ *request, reply *wire.IndexedIntentions) (*answer, error) {
-			return jsonAnswer(shownIntentions(reply.Intentions)), nil
-		},
-	}.handle
+	}.list()
 
 	intentionMatch = query[wire.IntentionQueryRequest, wire.IndexedIntentionMatches]{
 		read: endpoint.IntentionMatch, agentCache: true,
@@ -57,10 +52,10 @@ var (
 			return nil
 		},
 		show: func(r *request, reply *wire.IndexedIntentionMatches) (*answer, error) {
-			found := map[string][]*shownIntention{}
+			found := map[string][]*render.Intention{}
 			for i, given := range r.query["name"] {
 				if found[given] = nil; len(reply.Matches[i]) > 0 {
-					found[given] = shownIntentions(reply.Matches[i])
+					found[given] = render.Intentions(reply.Matches[i])
 				}
 			}
 			return jsonAnswer(found), nil
@@ -79,7 +74,7 @@ var (
 		for _, s := range []wire.IntentionSource{source, {Name: source.String()}} { // peer:PEER/SERVICE may be stored as a local name
 			for _, i := range all {
 				if i.Source() == s && i.DestinationName == destination {
-					return showIntention(i), nil
+					return render.NewIntention(i), nil
 				}
 			}
 		}
@@ -92,40 +87,12 @@ var (
 		}
 		for _, i := range wire.Intentions(entries) {
 			if i.ID == r.pathSuffix {
-				return showIntention(i), nil
+				return render.NewIntention(i), nil
 			}
 		}
 		return nil, newError(http.StatusNotFound, wire.ErrIntentionNotFound.Error())
 	})
 )
-
-// shownIntention is an intention in the form in which the API shows it: without the times that it does
-// not have, and with the hash that clients compare.
-type shownIntention struct {
-	CreatedAt, UpdatedAt time.Time `json:",omitzero"`
-	Hash                 []byte    `json:",omitempty"`
-	*wire.Intention
-}
-
-func showIntention(i *wire.Intention) *shownIntention {
-	shown := &shownIntention{CreatedAt: i.CreatedAt, UpdatedAt: i.UpdatedAt, Intention: i}
-	if i.ID != "" { // as in Consul
-		content := *i
-		content.CreateIndex, content.ModifyIndex = 0, 0
-		text, _ := json.Marshal(content) // encoding the response reports the same error
-		sum := sha256.Sum256(text)
-		shown.Hash = sum[:]
-	}
-	return shown
-}
-
-func shownIntentions(list []*wire.Intention) []*shownIntention {
-	shown := make([]*shownIntention, len(list))
-	for i, intention := range list {
-		shown[i] = showIntention(intention)
-	}
-	return shown
-}
 
 // intentionQuery returns the handler of a read. show makes the answer from the config entries that
 // hold the intentions. The answer has no headers of a read, as in Consul.

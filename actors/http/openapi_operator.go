@@ -113,7 +113,7 @@ func internalOperations() []openapi.Operation {
 		{Request: "GET /v1/internal/ui/gateway-services-nodes/{gateway}", ID: "listGatewayServiceSummaries", Summary: "Summarize the services behind a gateway",
 			Permission: "service:read", Query: readQuery, Response: openapi.JSON[[]wire.ServiceSummary]()},
 		{Request: "GET /v1/internal/ui/gateway-intentions/{gateway}", ID: "listGatewayIntentions", Summary: "List the intentions of the services behind a gateway",
-			Permission: "service:read", Query: readQuery, Response: openapi.JSON[[]shownIntention]()},
+			Permission: "service:read", Query: readQuery, Response: openapi.JSON[[]wire.Intention]()},
 		{Request: "GET /v1/internal/ui/service-topology/{service}", ID: "getServiceTopology", Summary: "Get a service's upstreams and downstreams",
 			Permission: "service:read", Query: readQuery + "topology.kind", Response: openapi.JSON[wire.TopologyResponse]()},
 		{Request: "GET /v1/internal/ui/mesh", ID: "getMeshMap", Summary: "Get all mesh services and their connections",

@@ -114,7 +114,6 @@ func encodingOverrides() openapi.Overrides {
 		reflect.TypeFor[duration]():                     {Schema: text},
 		reflect.TypeFor[autopilotJSON]():                fields(text, "LastContactThreshold", "ServerStabilizationTime"),
 		reflect.TypeFor[chainOverrides]():               {Fields: chainOverrideFields(text)},
-		reflect.TypeFor[shownIntention]():               {Like: reflect.TypeFor[wire.Intention]()},
 		reflect.TypeFor[expandedToken]():                {Optional: true}, // without ?expanded, it is only a token
 		reflect.TypeFor[wire.TxnReadResponse]():         {Optional: true}, // a write has no fields of a read
 		reflect.TypeFor[wire.KVOp]():                    {Schema: openapi.StringOf(slices.Concat(kvReads, kvWrites)...)},

@@ -73,10 +73,7 @@ var (
 			args.Match = &wire.IntentionMatch{Type: "destination", Entries: []wire.IntentionMatchEntry{{Name: r.pathSuffix}}}
 			return nil
 		},
-		show: func(_ *request, reply *wire.IndexedIntentions) (*answer, error) {
-			return jsonAnswer(orEmpty(shownIntentions(reply.Intentions))), nil
-		},
-	}.handle
+	}.list()
 
 	// uiExportedServices lists the services exported to a cluster peer.
 	uiExportedServices = query[wire.ServiceDumpRequest, wire.IndexedServiceList]{

@@ -43,6 +43,8 @@ func List(reply wire.Reply, health wire.HealthFilterType) any {
 		return nonEmpty(r.Queries)
 	case *wire.IndexedConfigEntries:
 		return nonEmpty(configentry.RenderAll(r.Entries))
+	case *wire.IndexedIntentions:
+		return nonEmpty(Intentions(r.Intentions))
 	case *wire.ACLTokenListResponse:
 		return nonEmpty(r.Tokens)
 	case *wire.ACLPolicyListResponse:
