@@ -149,15 +149,24 @@ func (m Member) Server() (Server, bool) {
 
 // ConsulVersions returns the versions of the servers that run Consul. A failed server counts, because it may return. v may be nil.
 func (v *PoolView) ConsulVersions() (versions []string) {
-	if v == nil {
-		return nil
-	}
-	for _, m := range v.Members {
+	for _, m := range v.ServerCandidates() {
 		if s, ok := m.Server(); ok && s.Consul && s.Status != MemberLeft {
 			versions = append(versions, s.Version)
 		}
 	}
 	return versions
+}
+
+// ServerCandidates returns members that include all servers, so that a request need not scan the client agents. v may be nil.
+func (v *PoolView) ServerCandidates() []Member {
+	switch {
+	case v == nil:
+		return nil
+	case v.ServerMembers == nil:
+		return v.Members
+	default:
+		return v.ServerMembers
+	}
 }
 
 // PoolView is the state of a pool at one moment.
@@ -168,6 +177,9 @@ type PoolView struct {
 	Cluster   string   // the ID of this agent's cluster; "" if it is unknown, and in the WAN pool
 	Encrypted bool
 	Stats     map[string]string // Serf's own figures
+
+	// ServerMembers lists the Members that have the role of a server, whatever their status. Optional.
+	ServerMembers []Member
 
 	// Rejoining is the time until which Members may lack agents that are well: this agent has started again, and asks its
 	// previous peers for them, or waits for them if it had left. It is zero at the agent's first start.

@@ -62,6 +62,12 @@ func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
 	lib, s, keys := a.lib, a.lib.serf, a.lib.keys
 	stats := s.Stats()
 	stats["encrypted"] = strconv.FormatBool(keys != nil) // Serf does not see managed keys
+	var servers []messages.Member
+	for _, m := range members {
+		if isServer(m) {
+			servers = append(servers, m)
+		}
+	}
 	return &messages.PoolView{
 		Pool:       a.cfg.Pool,
 		Local:      a.cfg.NodeName,
@@ -81,6 +87,7 @@ func (a *gossipActor) view(members []messages.Member) *messages.PoolView {
 			}
 			return base64.StdEncoding.EncodeToString(keys.GetPrimaryKey())
 		},
+		ServerMembers: servers,
 	}
 }
 

@@ -30,10 +30,7 @@ func (a Access) AdmitForwarded(args wire.Request) error {
 
 // olderServerIn returns the name of an older server in a pool, or "". datacenter is empty for the LAN pool.
 func olderServerIn(pool *messages.PoolView, datacenter string, since endpoint.ConsulRelease) string {
-	if pool == nil {
-		return ""
-	}
-	for _, m := range pool.Members {
+	for _, m := range pool.ServerCandidates() {
 		s, ok := m.Server()
 		if !ok || m.Name == pool.Local || m.Status == messages.MemberLeft || m.Tags[messages.VersionTag] != "" {
 			continue
