@@ -1,6 +1,6 @@
 # The benchmarks and long suites. The Makefile includes this file, and `make suites` lists the targets that have a comment.
 
-SUITE_GROUPS := Benchmarks: bench bench-proxies sidebyside scale agents neighbour writes prefix-watch dnsperf; \
+SUITE_GROUPS := Benchmarks: bench bench-proxies sidebyside wide wide-cluster scale agents neighbour writes prefix-watch dnsperf; \
 	Long suites: nightly
 
 # SUITES="crash fuzz" selects suites, JOBS runs several concurrently, and CONSUL=PATH is for mixed and procedures.
@@ -243,6 +243,16 @@ else
 	$(BENCH) -exec $(CURDIR)/.ci/isolate -run '^TestSideBySide$(RUN)' -timeout 1h -args -consul-binary '$(abspath $(CONSUL))' $(ARGS)
 endif
 	$(if $(ETCD),$(MAKE) writes)
+
+# ONLY=REGEX selects rows, and SEED varies the data and the requests.
+WIDE = @test -x '$(CONSUL)' || { echo 'pass the path of a Consul binary: make $@ CONSUL=PATH' >&2; exit 1; }; \
+	PATH=$$PATH:/usr/sbin python3 .ci/$(subst -,_,$@).py $(BIN) '$(CONSUL)'
+
+wide: build ## CPU time of 125 operations through HTTP, DNS and the CLI, with two sizes of data, beside the Consul in CONSUL=PATH
+	$(WIDE)
+
+wide-cluster: build ## The same for blocking queries, 1,000 members, gRPC, peering and a second datacenter
+	$(WIDE)
 
 # ARGS="-neighbour-binaries PATH,…" adds other builds of this project.
 neighbour: build ## One token's latency while another floods the server, and what the accounting costs
