@@ -1,14 +1,8 @@
 package config
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
-	"strings"
-	"time"
-
-	"github.com/actor-consul/consul/actors/lib/util/plural"
-	"github.com/actor-consul/consul/messages/secret"
 )
 
 // Effect is the effect of a reload on a changed key.
@@ -21,27 +15,15 @@ const (
 	NoEffect                   // the agent does not support the key, or used it when the cluster was new
 )
 
-// String returns the effect as the report of a reload has it.
-func (e Effect) String() string {
-	return [...]string{"applied", "needs restart", "no effect"}[e]
-}
-
 // Change is a key whose value differs between two configurations.
 type Change struct {
-	Key      string // full name, as in the table
-	Effect   Effect
-	From, To string // the values as text, without secrets
-}
-
-// String formats the change as one line.
-func (c Change) String() string {
-	return fmt.Sprintf("%s: %s -> %s (%s)", c.Key, c.From, c.To, c.Effect)
+	Key    string // full name, as in the table
+	Effect Effect
 }
 
 // Diff compares two configurations. It returns the changed keys in the order of the table, and the number of unchanged
 // keys. For supported keys it compares the resolved values, so that a template with a new result is a change, too.
 func Diff(older, newer *Runtime) (changes []Change, unchanged int) {
-	before, after := older.publicSettings(), newer.publicSettings()
 	for i := range table {
 		k := &table[i]
 		from, to := older.resolved(k), newer.resolved(k)
@@ -49,18 +31,9 @@ func Diff(older, newer *Runtime) (changes []Change, unchanged int) {
 			unchanged++
 			continue
 		}
-		changes = append(changes, Change{Key: k.Path, Effect: newer.effect(k, from), From: display(k, before.resolved(k)), To: display(k, after.resolved(k))})
+		changes = append(changes, Change{Key: k.Path, Effect: newer.effect(k, from)})
 	}
 	return changes, unchanged
-}
-
-// publicSettings is public with blank definitions of services and checks, which display only counts.
-func (r *Runtime) publicSettings() *Runtime {
-	bare := *r
-	bare.Services, bare.Checks = nil, nil
-	p := bare.public()
-	p.Services, p.Checks = make([]Service, len(r.Services)), make([]Check, len(r.Checks))
-	return p
 }
 
 // effect returns the effect of a key that had another value before.
@@ -118,32 +91,4 @@ func isEmpty(v any) bool {
 		return r.Len() == 0
 	}
 	return false
-}
-
-// display formats a value as one line of text, without secrets.
-func display(k *Key, v any) string {
-	switch v := v.(type) {
-	case nil:
-		return "unset"
-	case secret.Text:
-		return "(secret)"
-	case secret.URL:
-		return fmt.Sprintf("%q", v)
-	case string:
-		if k.Kind == Secret {
-			return "(secret)"
-		}
-		return fmt.Sprintf("%q", v)
-	case []string:
-		return fmt.Sprintf("%q", v)
-	case map[string]string:
-		return fmt.Sprintf("%q", v)
-	case []Service:
-		return plural.Count(len(v), "definition")
-	case []Check:
-		return plural.Count(len(v), "definition")
-	case map[string]time.Duration, bool, int, uint, uint32, uint64, float64, time.Duration:
-		return strings.TrimPrefix(fmt.Sprint(v), "map")
-	}
-	return "(not shown)" // values of any structure may have secrets
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // public returns a copy of the configuration without secrets. Everything that shows configuration values reads this copy:
-// /v1/agent/self, the report of a reload, fmt and JSON.
+// /v1/agent/self, fmt and JSON.
 func (r *Runtime) public() *Runtime {
 	p := secret.Hide(r)
 	p.RetryJoin, p.RetryJoinWAN, p.PrimaryGateways = ShownJoins(r.RetryJoin), ShownJoins(r.RetryJoinWAN), ShownJoins(r.PrimaryGateways)
