@@ -233,7 +233,7 @@ type LocalView struct {
 	// Leaving is set once the agent has begun to remove its node from the catalog.
 	Leaving bool
 
-	// Changed is closed when a newer view is published.
+	// Changed is closed when a view with different Services, Tokens, Central, Exposed or Claims is published.
 	Changed <-chan struct{}
 }
 

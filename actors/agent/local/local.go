@@ -163,7 +163,7 @@ type shared struct {
 	skippedFiles  []string
 	discardOutput bool // discard_check_output, as last reloaded
 
-	viewChanged chan struct{} // closed when a newer view is published
+	viewChanged chan struct{} // the latest view's Changed
 }
 
 // localActor connects the state to messages, the disk and the catalog. All fields
@@ -437,18 +437,24 @@ func (a *localActor) release() {
 // requester can read its own change.
 func (a *localActor) publish() {
 	a.publishDue = false
-	next, before := make(chan struct{}), a.shared.viewChanged
-	v := a.state.view()
-	v.Changed, v.Leaving = next, a.shared.writer.withdrawn.Load()
-	a.cfg.View.Publish(v)
-	a.shared.viewChanged = next
-	if before != nil {
-		close(before)
+	v, last := a.state.view(), a.cfg.View.Load()
+	if a.shared.viewChanged == nil || !sameServices(v, last) {
+		if before := a.shared.viewChanged; before != nil {
+			defer close(before)
+		}
+		a.shared.viewChanged = make(chan struct{})
 	}
+	v.Changed, v.Leaving = a.shared.viewChanged, a.shared.writer.withdrawn.Load()
+	a.cfg.View.Publish(v)
 	if a.state.exposed.toAnnounce {
 		a.state.exposed.toAnnounce = false
 		a.cfg.Health.Tell(&messages.ChecksChanged{})
 	}
+}
+
+// sameServices reports whether two views differ only in fields that LocalView.Changed does not cover.
+func sameServices(a, b *messages.LocalView) bool {
+	return a.Services == b.Services && a.Tokens == b.Tokens && a.Central == b.Central && a.Exposed == b.Exposed && a.Claims == b.Claims
 }
 
 // selfSender returns a function that goroutines use to send a selfMessage.

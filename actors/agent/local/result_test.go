@@ -175,11 +175,15 @@ func TestViewChanged(t *testing.T) {
 		if over() {
 			t.Error("Changed of the newest view is closed")
 		}
-		must(t, s, web("w"))
+		must(t, s, web("w", ttlCheck("a", "")))
 		if !over() {
 			t.Error("Changed of an old view is not closed")
 		}
 		before = s.view.Load()
+		must(t, s, resultUntil("a", "passing", "", time.Minute))
+		if over() {
+			t.Error("a check's result has woken the watchers of services")
+		}
 		s.crash()
 		synctest.Wait()
 		if !over() {

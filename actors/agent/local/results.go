@@ -35,8 +35,7 @@ type (
 	resultsOverdue  struct{ batch *resultBatch }
 )
 
-// receiveResult collects the results that are in the mailbox. Each new view wakes its watchers, so thousands of results must not
-// need one each.
+// receiveResult collects the results that are in the mailbox. They then share one view and one save.
 func (a *localActor) receiveResult(ctx actor.Context, msg *messages.SetCheckStatus) {
 	if a.results.received = append(a.results.received, msg); len(a.results.received) == 1 {
 		a.selfSender(ctx)(&resultsReceived{})
