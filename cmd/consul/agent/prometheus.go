@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"maps"
@@ -32,8 +33,22 @@ func newPrometheus(cfg func() metrics.Config, retention time.Duration) (metrics.
 	}
 	sink.RunBackgroundCleanup(context.Background()) // also while nobody reads the metrics
 	// A metric that cannot be shown must not hide the others.
-	return sink, promhttp.HandlerFor(completed(registry, cfg), promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}), nil
+	handler := promhttp.HandlerFor(completed(registry, cfg), promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError})
+	return sink, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		out := bufferedResponse{w, bufio.NewWriterSize(w, 32<<10)}
+		handler.ServeHTTP(out, r)
+		_ = out.Flush() // the client may have disconnected
+	}), nil
 }
+
+// bufferedResponse has the methods of bufio.Writer. Without them, the encoder writes each metric to the response separately.
+type bufferedResponse struct {
+	http.ResponseWriter
+	*bufio.Writer
+}
+
+// Write implements io.Writer.
+func (b bufferedResponse) Write(p []byte) (int, error) { return b.Writer.Write(p) }
 
 // completed adds what the declarations say: the meanings of metrics as their help texts, and counters and summaries of
 // what has not happened yet, with 0. An alert about their growth would miss the first event otherwise.
