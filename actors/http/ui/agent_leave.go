@@ -54,7 +54,7 @@ func leavePage(r *pageRequest) (any, error) {
 	if err := r.read(&self, "/v1/agent/self", ""); err != nil {
 		return nil, err
 	}
-	services := map[string]any{}
+	var services map[string]struct{}
 	if err := r.read(&services, "/v1/agent/services", ""); err != nil {
 		return nil, err
 	}

@@ -6,13 +6,14 @@ import (
 	"encoding/hex"
 	"net/http"
 	"path"
+	"sync"
 )
 
 //go:embed assets
 var assetFiles embed.FS
 
 // assets are the style sheet, the script and the icon, by name.
-var assets = func() map[string]asset {
+var assets = sync.OnceValue(func() map[string]asset {
 	entries, err := assetFiles.ReadDir("assets")
 	if err != nil {
 		panic(err) // they are part of the program
@@ -27,7 +28,7 @@ var assets = func() map[string]asset {
 		all[e.Name()] = asset{text, hex.EncodeToString(sum[:6])}
 	}
 	return all
-}()
+})
 
 var contentTypes = map[string]string{".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml"}
 
@@ -38,10 +39,10 @@ type asset struct {
 
 // Asset returns the address of a file. It changes with the file, so that browsers can keep the file for
 // ever.
-func (r *pageRequest) Asset(name string) string { return r.Own(name) + "?v=" + assets[name].version }
+func (r *pageRequest) Asset(name string) string { return r.Own(name) + "?v=" + assets()[name].version }
 
 func serveAsset(w http.ResponseWriter, hr *http.Request, name string) {
-	a, ok := assets[name]
+	a, ok := assets()[name]
 	if !ok {
 		http.Error(w, "No such file: "+name, http.StatusNotFound)
 		return

@@ -112,10 +112,10 @@ func maintenancePage(r *pageRequest) (any, error) {
 	return maintenanceView{r.Maintenance(n.Node, service, id, r.withOwnMaintenance(n.Node, id, n.Checks)), r.lastUsable(n, id)}, nil
 }
 
-// ownChecks returns the checks of the agent that serves the page.
+// ownChecks returns the serving agent's checks that may mark maintenance mode.
 func (r *pageRequest) ownChecks() (wire.HealthChecks, error) {
 	var byID map[string]*wire.HealthCheck
-	err := r.read(&byID, "/v1/agent/checks", "")
+	err := r.read(&byID, "/v1/agent/checks", "", "filter", `"_maintenance" in CheckID`)
 	return slices.SortedFunc(maps.Values(byID), func(a, b *wire.HealthCheck) int { return cmp.Compare(a.CheckID, b.CheckID) }), err
 }
 
