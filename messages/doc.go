@@ -18,6 +18,11 @@
 //	messages/keyname        the keys of settings, which ignore case and underscores
 //	messages/secret         credentials that logs, errors and dumps do not show
 //
+// Two utilities are here because every layer may need them:
+//
+//	messages/ordered        sorted maps that published snapshots share
+//	messages/lazyregexp     regular expressions that are compiled on first use
+//
 // This directory imports neither the actor framework nor any other package of this module.
 //
 // # Files

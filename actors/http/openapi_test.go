@@ -198,6 +198,8 @@ func fillFields(v reflect.Value, enclosing map[reflect.Type]bool) {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
 		v.Set(reflect.ValueOf(time.Unix(1, 0).UTC()))
+	case t == reflect.TypeFor[json.RawMessage]():
+		v.SetBytes([]byte(`{"x":1}`))
 	case t.Kind() == reflect.Struct:
 		for f, value := range v.Fields() {
 			if f.IsExported() {
