@@ -62,7 +62,9 @@ var (
 		},
 	}.handle
 
-	intentionGetExact = intentionQuery(func(r *request, entries []wire.ConfigEntry) (any, error) {
+	intentionGetExact = intentionQuery(func(r *request, args *wire.ConfigEntryQuery) {
+		args.Destination, _ = wire.ParseServiceName(r.param("destination")) // an invalid name is reported below
+	}, func(r *request, entries []wire.ConfigEntry) (any, error) {
 		source, destination, err := r.sourceAndDestination()
 		if err != nil {
 			return nil, err
@@ -81,7 +83,9 @@ var (
 		return nil, newError(http.StatusNotFound, wire.ErrIntentionNotFound.Error())
 	})
 
-	intentionGet = intentionQuery(func(r *request, entries []wire.ConfigEntry) (any, error) {
+	intentionGet = intentionQuery(func(r *request, args *wire.ConfigEntryQuery) {
+		args.IntentionID = r.pathSuffix
+	}, func(r *request, entries []wire.ConfigEntry) (any, error) {
 		if err := checkIntentionID(r.pathSuffix); err != nil {
 			return nil, err
 		}
@@ -96,13 +100,12 @@ var (
 
 // intentionQuery returns the handler of a read. show makes the answer from the config entries that
 // hold the intentions. The answer has no headers of a read, as in Consul.
-func intentionQuery(show func(*request, []wire.ConfigEntry) (any, error)) handler {
+func intentionQuery(narrow func(*request, *wire.ConfigEntryQuery), show func(*request, []wire.ConfigEntry) (any, error)) handler {
 	return query[wire.ConfigEntryQuery, wire.IndexedConfigEntries]{
 		read: endpoint.ConfigEntryList, plainErrors: true,
 		args: func(r *request, args *wire.ConfigEntryQuery) error {
 			args.Kind, args.Datacenter, args.Filter = wire.IntentionKind, r.datacenter(), ""
-			args.IntentionID = r.pathSuffix
-			args.Destination, _ = wire.ParseServiceName(r.param("destination")) // show reports an invalid name
+			narrow(r, args)
 			return nil
 		},
 		show: func(r *request, reply *wire.IndexedConfigEntries) (*answer, error) {
