@@ -53,7 +53,7 @@ type gatewayList struct {
 }
 
 func gateways(r *pageRequest) (any, error) {
-	m, err := r.mesh()
+	m, err := r.mesh(true)
 	if err != nil {
 		return nil, err
 	}

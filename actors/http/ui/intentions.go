@@ -85,7 +85,7 @@ func intentions(r *pageRequest) (any, error) {
 	if err := r.read(&all, "/v1/connect/intentions", ""); err != nil {
 		return nil, err
 	}
-	m, _ := r.mesh() // servers of Consul have no map; the list needs none
+	m, _ := r.mesh(false) // servers of Consul have no map; the list needs none
 	words := r.search()
 	found := m.intentionRows(all, func(i intentionRow) bool {
 		return words.matches(i.Source().String(), i.DestinationName, i.Description, intentionText(i.Intention), string(i.Access))
@@ -157,7 +157,7 @@ func serviceIntentions(r *pageRequest) (any, error) {
 	); err != nil {
 		return nil, err
 	}
-	m, _ := r.mesh() // as above
+	m, _ := r.mesh(false) // as above
 	if m != nil {
 		view.Default = m.DefaultAction()
 		if s := m.byName[head.Name]; s != nil {

@@ -39,8 +39,8 @@ var noMap = &Problem{
 	Remedy: "Intentions, routing, certificates, peers and config entries are still available.",
 }
 
-// mesh reads the map of the mesh.
-func (r *pageRequest) mesh() (*meshMap, error) {
+// mesh reads the map of the mesh. withProxies also counts the dead proxies, which takes more reads.
+func (r *pageRequest) mesh(withProxies bool) (*meshMap, error) {
 	m := &meshMap{byName: map[string]*wire.MeshService{}, callers: map[string][]*link{}, exits: map[string]string{}}
 	if err := r.read(&m.MeshMap, "/v1/internal/ui/mesh", ""); err != nil {
 		if wire.IsUnknownMethod(err) {
@@ -48,7 +48,9 @@ func (r *pageRequest) mesh() (*meshMap, error) {
 		}
 		return nil, err
 	}
-	m.proxiesDown = r.proxiesDownIn(m.MeshMap)
+	if withProxies {
+		m.proxiesDown = r.proxiesDownIn(m.MeshMap)
+	}
 	for _, s := range m.Services {
 		m.byName[s.Name] = s
 		if s.Kind == wire.ServiceKindTerminatingGateway {

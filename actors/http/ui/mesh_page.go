@@ -47,7 +47,7 @@ type mapView struct {
 
 // meshPage shows what is broken in the mesh, and its connections with their traffic.
 func meshPage(r *pageRequest) (any, error) {
-	m, err := r.mesh()
+	m, err := r.mesh(true)
 	if err != nil {
 		return nil, err
 	}

@@ -39,7 +39,7 @@ func topology(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	view := &topologyView{Head: head}
-	m, err := r.mesh()
+	m, err := r.mesh(true)
 	if err != nil {
 		return nil, err
 	}
