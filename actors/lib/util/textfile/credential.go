@@ -30,7 +30,14 @@ func CredentialFrom(f *os.File) ([]byte, error) {
 	case len(data) > MaxCredential:
 		return nil, fmt.Errorf("%s is larger than %d bytes", f.Name(), MaxCredential)
 	}
-	return Decode(data)
+	text, err := Decode(data)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", f.Name(), err)
+	case bytes.Contains(text, []byte("-\x00B\x00E\x00G\x00I\x00N")): // ca_path would skip it like any file that is not PEM
+		return nil, fmt.Errorf("%s is UTF-16 without a byte-order mark; save it as UTF-8", f.Name())
+	}
+	return text, nil
 }
 
 // ReadToken is [ReadCredential] for a text without NUL bytes, and omits the surrounding whitespace.

@@ -14,6 +14,8 @@ func TestReadCredential(t *testing.T) {
 		{"\xff\xfea\x00b\x00\r\x00\n\x00", "ab\r\n", "ab"},
 		{"M\xfcller\r\nab", "M\xfcller\r\nab", "M\xfcller\r\nab"},
 		{"a\x00b\x00", "a\x00b\x00", failed},
+		{"-\x00-\x00B\x00E\x00G\x00I\x00N\x00", failed, failed},
+		{"\xff\xfe-\x00B\x00E\x00G\x00I\x00N\x00", "-BEGIN", "-BEGIN"},
 		{strings.Repeat("a", MaxCredential+1), failed, failed},
 	} {
 		path := filepath.Join(t.TempDir(), "file")

@@ -22,6 +22,7 @@ func TestRead(t *testing.T) {
 		"utf16_big":         {"\xfe\xff\x00{\x00\xfc\x00}", "{ü}"},
 		"utf16_only_a_mark": {"\xff\xfe", ""},
 		"utf16_two_units":   {"\xff\xfe\x3d\xd8\x00\xde", "\U0001f600"},
+		"utf8_replacement":  {"\xef\xbb\xbf\ufffd", "\ufffd"},
 		"latin1_after_mark": {"\xef\xbb\xbfZ\xfcrich", "Z\xfcrich"}, // the parser must see the invalid byte
 		"binary":            {"0\x00\x82\x00\r\n\xfc\r", "0\x00\x82\x00\r\n\xfc\r"},
 	} {
@@ -30,6 +31,14 @@ func TestRead(t *testing.T) {
 		}
 		if got, err := Read(path); err != nil || string(got) != tt.want {
 			t.Errorf("%s: got %q, %v; want %q", name, got, err, tt.want)
+		}
+	}
+}
+
+func TestDamagedUTF16(t *testing.T) {
+	for name, data := range map[string]string{"odd_length": "\xff\xfea\x00b", "lone_surrogate": "\xff\xfe\x3d\xd8a\x00"} {
+		if got, err := Decode([]byte(data)); err == nil {
+			t.Errorf("%s is decoded as %q", name, got)
 		}
 	}
 }
