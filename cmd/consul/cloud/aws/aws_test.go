@@ -181,6 +181,7 @@ func TestSkippedSettings(t *testing.T) {
 		"nested keys":             {"[default]\nregion =\n  aws_access_key_id = hush\n  aws_secret_access_key = hush\n", "", skipped},
 		"half, with colons":       {"", "[default]\n  aws_access_key_id: hush\n  aws_secret_access_key:\n", skipped},
 		"half, beside a role":     {"", "[default]\nrole_arn = r\naws_access_key_id = hush\naws_secret_access_key =\n", skipped},
+		"values on the next line": {"", "[default]\n" + strings.ReplaceAll(keys, "= ", "=\n  "), skipped},
 		"no equals sign":          {"", "[default]\n" + strings.ReplaceAll(keys, "=", ""), skipped},
 		"shell syntax":            {"", "[default]\nexport AWS_SECRET_ACCESS_KEY=\"hush\"\n", "cannot use AWS_SECRET_ACCESS_KEY"},
 		"command":                 {"[profile 'default']\ncredential_process = /hush\n", "", "cannot use credential_process"},
@@ -192,6 +193,7 @@ func TestSkippedSettings(t *testing.T) {
 		"comments":             {"", "[default]\n# aws_access_key_id = a\n  ;aws_secret_access_key = s\n#credential_process = x\n", machine},
 		"commented section":    {"", "[p]\n# [default]\n" + keys, machine},
 		"empty values":         {"", "[default]\r\naws_access_key_id = \"\"\r\naws_secret_access_key = # none\r\ncredential_process =\r\n", machine},
+		"nested settings":      {"[default]\ns3 =\n  max_queue_size = 5\ncredential_process =\n  # none\n", "", machine},
 		"SSO session's name":   {"[sso-session default]\nsso_start_url = start\n", "", machine},
 		"keys in another file": {"[profile \"default\"]\n" + keys, "[default]\naws_access_key_id = file\naws_secret_access_key = s\n", "key file."},
 	} {

@@ -20,6 +20,8 @@ import (
 
 var (
 	loneCR = regexp.MustCompile(`\r[^\r\n]`)
+	// lateValue matches the line break before a value that starts on the next line. AWS's CLI reads that, but the SDK does not.
+	lateValue = regexp.MustCompile(`[=:][ \t]*\r?\n[ \t]+`)
 
 	// These match more than the SDK accepts, in order to find what it has skipped.
 	sectionLine  = regexp.MustCompile(`^[^\w#;]*\[\s*(?:profile\s)?([^\]#;]*)`)
@@ -57,7 +59,7 @@ func (p *profile) load(ctx context.Context) (err error) {
 		return fmt.Errorf("cannot use the profile %q: %s; correct or remove that setting in %s or %s",
 			name, strings.Join(strings.Fields(err.Error()), " "), configFile, credentialsFile)
 	case err != nil && name != "default":
-		return fmt.Errorf("no profile %q in %s or %s; its section must be [profile %[1]s] in the first file or [%[1]s] in the second, without quotes",
+		return fmt.Errorf("no profile %q in %s or %s; its section must be [profile %[1]s] in the first file or [%[1]s] in the second, without quotes, # or ;",
 			name, configFile, credentialsFile)
 	case !strings.Contains(strings.Join(p.lines(name), ""), p.Credentials.AccessKeyID): // the SDK has missed the next section's start
 		return fmt.Errorf("the profile %q would get another section's keys in %s or %s; put each [section] alone on its line",
@@ -77,7 +79,8 @@ func (p *profile) skipped() string {
 	if p.Credentials.HasKeys() || p.hasSession() || p.CredentialProcess+p.SourceProfileName+p.CredentialSource+p.WebIdentityTokenFile != "" {
 		return ""
 	}
-	for _, line := range p.lines(p.Profile) {
+	text := strings.Join(p.lines(p.Profile), "")
+	for line := range strings.Lines(text + lateValue.ReplaceAllString(text, "=")) {
 		if m := identityLine.FindStringSubmatch(line); m != nil && (p.RoleARN == "" || !strings.EqualFold(m[1], "role_arn")) {
 			return m[1]
 		}
