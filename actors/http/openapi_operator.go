@@ -117,7 +117,7 @@ func internalOperations() []openapi.Operation {
 		{Request: "GET /v1/internal/ui/service-topology/{service}", ID: "getServiceTopology", Summary: "Get a service's upstreams and downstreams",
 			Permission: "service:read", Query: readQuery + "topology.kind", Response: openapi.JSON[wire.TopologyResponse]()},
 		{Request: "GET /v1/internal/ui/mesh", ID: "getMeshMap", Summary: "Get all mesh services and their connections",
-			Permission: "filtered by service:read", Query: readQuery, Response: openapi.JSON[wire.MeshMap]()},
+			Permission: "filtered by service:read", Query: readQuery + "mesh.service", Response: openapi.JSON[wire.MeshMap]()},
 		{Request: "GET /v1/internal/ui/proxy-troubles", ID: "listProxyErrors", Summary: "List the proxies of all agents that reject their configuration",
 			Permission: "mesh:read", Query: "dc", Response: openapi.JSON[[]wire.ProxyError]()},
 		{Request: "GET /v1/internal/ui/exported-services", ID: "listServicesExportedToPeer", Summary: "List the services exported to a cluster peer",

@@ -33,8 +33,12 @@ var (
 	}.handle
 
 	// uiMesh returns all mesh services and their connections. Consul has no such route.
-	uiMesh = query[wire.DCSpecificRequest, wire.IndexedMeshMap]{
-		read: endpoint.MeshMap, args: datacenterArgs, cacheable: true, encodingName: encodedAs("mesh"), noConsistencyHeader: true,
+	uiMesh = query[wire.ServiceSpecificRequest, wire.IndexedMeshMap]{
+		read: endpoint.MeshMap, cacheable: true, encodingName: encodedAs("mesh"), noConsistencyHeader: true,
+		args: func(r *request, args *wire.ServiceSpecificRequest) error {
+			args.Datacenter, args.ServiceName = r.datacenter(), r.param("service")
+			return nil
+		},
 		show: func(_ *request, reply *wire.IndexedMeshMap) (*answer, error) {
 			shown := *reply.MeshMap
 			shown.Services = orEmpty(shown.Services)

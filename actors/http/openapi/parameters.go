@@ -147,6 +147,7 @@ func queryParameters() map[string]parameter { //nolint:funlen // a table
 		"compile-dc":     text("Compiles the chain as this datacenter would."),
 		"explain":        flag("Adds `Explanation`: why the peering has its state, and what to do."),
 		"exported.peer":  text("The name of the cluster peer.").required(),
+		"mesh.service":   text("Lets the server omit the services and connections beyond this service's neighbors."),
 		"topology.kind":  text("The service kind: empty for an ordinary service, `ingress-gateway` or `api-gateway`.").required().orEmpty(),
 		"text":           text("The words to search for."),
 

@@ -72,7 +72,7 @@ func (r *pageRequest) intentionForm(v intentionView) intentionView {
 		v.Permissions = []permissionForm{{Action: "allow"}}
 	}
 	v.Protocol = r.neededProtocol(strings.TrimSpace(v.DestinationName))
-	if m := new(meshMap); r.glance(&m.MeshMap, "/v1/internal/ui/mesh") == nil {
+	if m := new(meshMap); r.glance(&m.MeshMap, "/v1/internal/ui/mesh", "service", wire.ConsulServiceName) == nil { // the smallest map
 		v.Default = m.DefaultAction()
 	}
 	return v

@@ -157,7 +157,7 @@ func serviceIntentions(r *pageRequest) (any, error) {
 	); err != nil {
 		return nil, err
 	}
-	m, _ := r.mesh(false) // as above
+	m, _ := r.mesh(false, "service", head.Name) // as above
 	if m != nil {
 		view.Default = m.DefaultAction()
 		if s := m.byName[head.Name]; s != nil {
@@ -188,7 +188,7 @@ func (v *intentionsView) decide(r *pageRequest) error {
 		return err
 	}
 	policy := func(deny bool) *mesh.Policy {
-		return mesh.NewPolicy(found[destination], mesh.Settings{DefaultDeny: deny, TrustDomains: answer.TrustDomains})
+		return mesh.NewPolicy(found[destination], mesh.Settings{DefaultDeny: deny, TrustDomains: answer.TrustDomains, Summary: true})
 	}
 	p := policy(!answer.Allowed) // if no intention matches, the answer is the default policy
 	if v.Matches = mesh.Matching(found[destination], source, destination); p.Rule(source) != nil {

@@ -39,10 +39,11 @@ var noMap = &Problem{
 	Remedy: "Intentions, routing, certificates, peers and config entries are still available.",
 }
 
-// mesh reads the map of the mesh. withProxies also counts the dead proxies, which takes more reads.
-func (r *pageRequest) mesh(withProxies bool) (*meshMap, error) {
+// mesh reads the map of the mesh. withProxies also counts the dead proxies, which takes more reads. With the parameter "service", the map
+// may end at that service's neighbors.
+func (r *pageRequest) mesh(withProxies bool, params ...string) (*meshMap, error) {
 	m := &meshMap{byName: map[string]*wire.MeshService{}, callers: map[string][]*link{}, exits: map[string]string{}}
-	if err := r.read(&m.MeshMap, "/v1/internal/ui/mesh", ""); err != nil {
+	if err := r.read(&m.MeshMap, "/v1/internal/ui/mesh", "", params...); err != nil {
 		if wire.IsUnknownMethod(err) {
 			return nil, noMap
 		}

@@ -32,17 +32,29 @@ func (r *pageRequest) instancesOf(service string) (all []*wire.CheckServiceNode,
 	return all, nil
 }
 
+// maxServiceReads is the number of services up to which reading their instances is preferred to reading the summaries of all services.
+const maxServiceReads = 8
+
 // proxiesDownIn counts the dead proxies of each service on the map, which itself reports only that instances are critical.
 func (r *pageRequest) proxiesDownIn(m *wire.MeshMap) map[string]proxiesDown {
-	if !slices.ContainsFunc(m.Services, func(s *wire.MeshService) bool { return s.Proxied && s.Critical > 0 }) {
-		return nil
+	down := map[string]proxiesDown{}
+	critical := slices.DeleteFunc(slices.Clone(m.Services), func(s *wire.MeshService) bool { return !s.Proxied || s.Critical == 0 })
+	if len(critical) <= maxServiceReads {
+		from := len(r.reads)
+		for _, s := range critical {
+			instances, _ := r.instancesOf(s.Name) // the map is still useful without the count
+			down[s.Name] = serviceHead{Instances: instances}.ProxiesDown()
+		}
+		for i := range r.reads[from:] {
+			r.reads[from+i].index = 0 // as after glance
+		}
+		return down
 	}
 	var summaries servicehealth.Summaries
 	err := r.glance(&summaries, summariesPath, "health", "")
 	if err != nil {
 		return nil
 	}
-	down := map[string]proxiesDown{}
 	for _, s := range summaries {
 		for _, checks := range s.InstanceChecks() {
 			if isProxyDown(checks) {

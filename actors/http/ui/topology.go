@@ -39,7 +39,7 @@ func topology(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	view := &topologyView{Head: head}
-	m, err := r.mesh(true)
+	m, err := r.mesh(true, "service", head.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -15,15 +15,27 @@ import (
 
 // MeshMap returns the mesh's services with their connections, but without intention decisions. It visits each instance once, so
 // its cost is linear. changed is the index of the last write that may have changed the map, and outside lists the services that
-// are not in the mesh.
-func (q *Queries) MeshMap(ws memdb.WatchSet, datacenter string) (index, changed uint64, found []*wire.MeshService, outside []string) {
-	m := &mapper{Queries: q, datacenter: datacenter, services: map[identity.Key]*mapped{}, targets: map[identity.Key][]*wire.DiscoveryTarget{}}
-	m.addInstances()
-	m.addGateways()
-	m.addIntentions()
+// are not in the mesh. If around is set, the map covers only that service's neighborhood: see mapAround.
+func (q *Queries) MeshMap(ws memdb.WatchSet, datacenter, around string) (index, changed uint64, found []*wire.MeshService, outside []string) {
+	var m *mapper
+	if around != "" {
+		m = q.mapAround(datacenter, around)
+	} else {
+		_, entries := q.ConfigEntries(nil, wire.IntentionKind)
+		m = q.mapOf(datacenter, scanAll[wire.CheckServiceNode](q.tx, tableInstances, byID+prefixOf), entries)
+	}
 	changed = max(q.maxIndex(tableServices, tableConfigEntries), q.LastChange(ChecksInStatus, wire.HealthWarning), q.LastChange(ChecksInStatus, wire.HealthCritical), 1)
 	found, outside = m.result()
 	return q.WatchMesh(ws), changed, found, outside
+}
+
+// mapOf maps all gateways and these instances, which must be in the order of their table. entries holds their intentions.
+func (q *Queries) mapOf(datacenter string, instances []*wire.CheckServiceNode, entries []wire.ConfigEntry) *mapper {
+	m := &mapper{Queries: q, datacenter: datacenter, services: map[identity.Key]*mapped{}, targets: map[identity.Key][]*wire.DiscoveryTarget{}}
+	m.addInstances(instances)
+	m.addGateways()
+	m.addIntentions(entries)
+	return m
 }
 
 // mapper collects the services of a map.
@@ -55,10 +67,10 @@ func (m *mapper) service(name string) *mapped {
 }
 
 // addInstances counts the instances of the services and gateways by their health, and adds the upstreams of the proxies.
-func (m *mapper) addInstances() {
-	var all wire.CheckServiceNodes
-	for n := range scan[wire.CheckServiceNode](m.tx, tableInstances, byID+prefixOf) {
-		all = append(all, *n)
+func (m *mapper) addInstances(rows []*wire.CheckServiceNode) {
+	all := make(wire.CheckServiceNodes, len(rows))
+	for i, n := range rows {
+		all[i] = *n
 	}
 	servicehealth.LinkProxies(all)
 	for _, n := range all {
@@ -155,15 +167,13 @@ func (m *mapper) addGateways() {
 
 // addIntentions adds the connections of transparent proxies for intentions that name both services. A wildcard intention says
 // nothing about a particular service.
-func (m *mapper) addIntentions() {
-	_, entries := m.ConfigEntries(nil, wire.IntentionKind)
-	for _, i := range wire.Intentions(entries) {
-		source := m.services[identity.KeyOf(i.SourceName)]
-		if i.SourcePeer != "" || i.DestinationName == wire.WildcardName || source == nil || !source.Transparent || i.Action == "deny" {
-			continue
-		}
-		if to := m.services[identity.KeyOf(i.DestinationName)]; to != nil {
-			m.connect(source, wire.MeshCall{To: to.Name, Source: wire.MeshCallIntention})
+func (m *mapper) addIntentions(entries []wire.ConfigEntry) {
+	for _, i := range wire.IntentionsWhere(entries, func(from wire.IntentionSource) bool {
+		source := m.services[identity.KeyOf(from.Name)]
+		return from.Peer == "" && source != nil && source.Transparent
+	}) {
+		if to := m.services[identity.KeyOf(i.DestinationName)]; to != nil && i.DestinationName != wire.WildcardName && i.Action != "deny" {
+			m.connect(m.service(i.SourceName), wire.MeshCall{To: to.Name, Source: wire.MeshCallIntention})
 		}
 	}
 }

@@ -50,7 +50,7 @@ func BenchmarkMeshMap(b *testing.B) {
 				return nil
 			})
 			for b.Loop() {
-				if _, _, found, _ := s.View().MeshMap(nil, "dc1"); len(found) != services {
+				if _, _, found, _ := s.View().MeshMap(nil, "dc1", ""); len(found) != services {
 					b.Fatal(len(found))
 				}
 			}

@@ -8,19 +8,29 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// MeshMap returns the mesh's services, their connections, and the intention decision for each. Consul has no such method.
-var MeshMap = Read[wire.DCSpecificRequest, wire.IndexedMeshMap]{"Internal.MeshMap", AnyDC, meshMap}
+// MeshMap returns the mesh's services, their connections, and the intention decision for each. With a ServiceName, it may omit
+// what lies beyond that service's neighbors. Consul has no such method.
+var MeshMap = Read[wire.ServiceSpecificRequest, wire.IndexedMeshMap]{"Internal.MeshMap", AnyDC, meshMap}
 
-func meshMap(env *Env, _ *wire.DCSpecificRequest, reply *wire.IndexedMeshMap) error {
-	index, changed, services, outside := env.View.MeshMap(env.Watch, env.Datacenter)
+func meshMap(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedMeshMap) error {
+	around := args.ServiceName
+	if !env.allows(acl.ServiceReadAll) { // the hidden calls and ResultsFilteredByACLs depend on the whole map
+		around = ""
+	}
+	index, changed, services, outside := env.View.MeshMap(env.Watch, env.Datacenter, around)
 	reply.Index, env.LastChange = index, changed
 	canRead := func(a acl.Rights, name string) bool { return a.Allows(acl.ServiceRead(name)) }
 	seen := visible(env, &reply.QueryMeta, services, func(a acl.Rights, s *wire.MeshService) bool { return canRead(a, s.Name) })
 	if len(seen) < len(services) {
 		env.hideCalls(services, seen, reply.ResultsFilteredByACLs)
 	}
-	_, entries := env.View.ConfigEntries(nil, wire.IntentionKind)
-	decisions := mesh.NewDecisions(wire.Intentions(entries), env.DenyIntentions)
+	called := []string{wire.WildcardName}
+	for _, s := range seen {
+		for _, c := range s.Calls {
+			called = append(called, c.To)
+		}
+	}
+	decisions := mesh.NewDecisions(wire.Intentions(env.View.IntentionEntriesTo(called...)), env.DenyIntentions)
 	for _, s := range seen {
 		for _, c := range s.Calls {
 			if hasDecision(s, c) {

@@ -130,7 +130,7 @@ func TestMeshMap(t *testing.T) {
 	look := func(rights acl.Rights, deny bool) (string, *wire.IndexedMeshMap) {
 		t.Helper()
 		reply := new(wire.IndexedMeshMap)
-		if err := MeshMap.Eval(&Env{View: s.View(), Rights: orEverything(rights), DenyIntentions: deny, Datacenter: "dc1"}, &wire.DCSpecificRequest{}, reply); err != nil {
+		if err := MeshMap.Eval(&Env{View: s.View(), Rights: orEverything(rights), DenyIntentions: deny, Datacenter: "dc1"}, &wire.ServiceSpecificRequest{}, reply); err != nil {
 			t.Fatal(err)
 		}
 		var all []string
@@ -171,7 +171,7 @@ func TestMeshMapMarksNamedPorts(t *testing.T) {
 			DestinationServiceName: "e", Upstreams: []wire.Upstream{{DestinationName: "old"}, {DestinationName: "old", DestinationPort: "admin"}, {DestinationName: "b"}},
 		}})
 	})
-	_, _, services, _ := s.View().MeshMap(nil, "dc1")
+	_, _, services, _ := s.View().MeshMap(nil, "dc1", "")
 	var marked []string
 	for _, service := range services {
 		for _, c := range service.Calls {
@@ -194,7 +194,7 @@ func TestMeshMapUsesCentralProxyMode(t *testing.T) {
 			return err
 		})
 	}
-	_, _, services, _ := s.View().MeshMap(nil, "dc1")
+	_, _, services, _ := s.View().MeshMap(nil, "dc1", "")
 	for _, service := range services {
 		if want := service.Proxied && service.Name != "c"; service.Transparent != want {
 			t.Errorf("%s: Transparent is %t", service.Name, service.Transparent)
