@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"testing"
 )
 
@@ -49,6 +50,9 @@ func (c *healthComparison) compareLists(request, token string) {
 	read := func(s *site) matrixResponse {
 		r := c.sendHTTP(c.t.Context(), s, request, "", token)
 		r.header.Del("Date")
+		if strings.Contains(request, "state/critical") { // the leader's cached result keeps its index while other checks change
+			r.header.Del("X-Consul-Index")
+		}
 		return r
 	}
 	before, got, after := read(c.server), read(c.client), read(c.server)
