@@ -32,7 +32,8 @@ func (r *request) identify() {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // clients at a unix socket have no address, and count as one
 	r.address = from.Addr().Unmap()
 	inv, secret := r.api.cfg.Invoker, r.api.secretFor(r.tokenOfHeaders())
-	if r.Method != http.MethodGet || !inv.SkipsLookup(secret, r.address) || transport.InExcess(r.Request) {
+	// A blocking query belongs to a lasting client, whose token must be cached before an outage.
+	if r.Method != http.MethodGet || r.has("index") || !inv.SkipsLookup(secret, r.address) || transport.InExcess(r.Request) {
 		r.owner = inv.AwaitAccessor(secret, identifyTimeout)
 	}
 }

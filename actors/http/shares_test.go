@@ -18,6 +18,7 @@ func TestFirstReadSkipsTheLookupWhileItsAddressIsUnused(t *testing.T) {
 	own, other := netip.MustParseAddr("127.0.0.1"), netip.MustParseAddr("127.0.0.2")
 	for name, tt := range map[string]struct {
 		method string
+		query  string
 		seen   bool
 		rate   float64
 		open   fair.Caller // has another request in flight
@@ -27,6 +28,7 @@ func TestFirstReadSkipsTheLookupWhileItsAddressIsUnused(t *testing.T) {
 		"beside another address":   {open: fair.Caller{Address: other}},
 		"beside another token":     {open: fair.Caller{Accessor: "other"}},
 		"a later read":             {seen: true, owner: "accessor"},
+		"a blocking query":         {query: "?index=7", owner: "accessor"},
 		"a write":                  {method: http.MethodPut, owner: "accessor"},
 		"with a rate limit":        {rate: 10, owner: "accessor"},
 		"beside its address":       {open: fair.Caller{Address: own}, owner: "accessor"},
@@ -38,7 +40,7 @@ func TestFirstReadSkipsTheLookupWhileItsAddressIsUnused(t *testing.T) {
 			Accessor: func(string, time.Duration) string { return "accessor" },
 		})
 		inv.Scheduler().Begin(tt.open, own, "route")
-		r := &request{Request: httptest.NewRequest(cmp.Or(tt.method, http.MethodGet), "/v1/kv/k", nil), api: &api{cfg: Config{Invoker: inv}}}
+		r := &request{Request: httptest.NewRequest(cmp.Or(tt.method, http.MethodGet), "/v1/kv/k"+tt.query, nil), api: &api{cfg: Config{Invoker: inv}}}
 		r.RemoteAddr = "127.0.0.1:1234"
 		r.Header.Set("X-Consul-Token", "secret")
 		if r.identify(); r.owner != tt.owner {
