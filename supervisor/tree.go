@@ -201,7 +201,6 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		View:           b.fsm.View,
 		Rights:         b.rights(),
 		Accessor:       b.accessor(),
-		FirstUse:       b.resolver.FirstUse,
 		AgentSecret:    b.resolver.AgentSecret,
 		ACL:            b.aclSettings(),
 		DataDir:        cfg.DataDir,

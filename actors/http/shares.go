@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/request/fair"
 )
 
@@ -31,11 +30,7 @@ const identifyTimeout = 250 * time.Millisecond
 func (r *request) identify() {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // clients at a unix socket have no address, and count as one
 	r.address = from.Addr().Unmap()
-	inv, secret := r.api.cfg.Invoker, r.api.secretFor(r.tokenOfHeaders())
-	// A blocking query belongs to a lasting client, whose token must be cached before an outage.
-	if r.Method != http.MethodGet || r.has("index") || !inv.SkipsLookup(secret, r.address) || transport.InExcess(r.Request) {
-		r.owner = inv.AwaitAccessor(secret, identifyTimeout)
-	}
+	r.owner = r.api.cfg.Invoker.AwaitAccessor(r.api.secretFor(r.tokenOfHeaders()), identifyTimeout)
 }
 
 // beginShare starts to schedule and count the request. api.finish ends that.

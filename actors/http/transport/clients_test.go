@@ -116,11 +116,7 @@ func TestClients(t *testing.T) {
 	var open []*fakeConn
 	for i := range 3 + maxRefused {
 		conn := &fakeConn{from: &net.TCPAddr{IP: addrs[i%2], Port: i}}
-		ctx := c.connOpened(t.Context(), conn)
-		over := refused(ctx, "")
-		if excess := InExcess(new(http.Request).WithContext(ctx)); !conn.closed && excess != over {
-			t.Errorf("connection %d: in excess %t, refused %t", i, excess, over)
-		}
+		over := refused(c.connOpened(t.Context(), conn), "")
 		if want := i >= 1; over != want || conn.closed != (i > maxRefused) {
 			t.Errorf("connection %d: refused %t, closed %t", i, over, conn.closed)
 		}

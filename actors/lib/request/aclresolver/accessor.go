@@ -1,7 +1,6 @@
 package aclresolver
 
 import (
-	"crypto/sha256"
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
@@ -32,16 +31,6 @@ func (r *Resolver) Accessor(secret string, timeout time.Duration) string {
 		return g.Accessor
 	}
 	return ""
-}
-
-// FirstUse reports whether this client agent has no record of a secret, and records it. It starts no lookup.
-func (r *Resolver) FirstUse(secret string) bool {
-	if _, known := r.remoteTokens.get(secret); known || secret == "" || r.cfg.Server || !r.enabled() {
-		return false
-	}
-	_, seen := r.newTokens.get(sha256.Sum256([]byte(secret)))
-	r.newToken(secret)
-	return !seen
 }
 
 // lastKnown returns the permissions that the servers last reported for a token. If there are none, it may start a lookup, which

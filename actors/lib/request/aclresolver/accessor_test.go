@@ -40,25 +40,3 @@ func TestAccessorWaitsOnlyOnRequest(t *testing.T) {
 		}
 	})
 }
-
-func TestFirstUse(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cfg := Config{
-			Enabled: true, Datacenter: "dc1", Tokens: new(messages.Published[messages.AgentTokens]),
-			Remote: &Remote{Read: func(context.Context, *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
-				return &wire.ACLTokenResponse{Token: &wire.ACLToken{AccessorID: "accessor"}}, nil
-			}},
-		}
-		r := New(cfg)
-		r.Accessor("known", time.Minute)
-		if !r.FirstUse("new") || r.FirstUse("new") || r.FirstUse("known") || r.FirstUse("") {
-			t.Error("only the first use of a new secret must be reported")
-		}
-		if got := r.Accessor("new", time.Minute); got != "accessor" {
-			t.Errorf("the second use gets the accessor %q", got)
-		}
-		if cfg.Server = true; New(cfg).FirstUse("new") {
-			t.Error("a server reports a first use, although it needs no lookup")
-		}
-	})
-}

@@ -86,8 +86,6 @@ type Config struct {
 	Rights func(acl.Caller) acl.Rights
 	// Accessor returns a token's accessor ID within the timeout, or "" if it is not known. Optional.
 	Accessor func(secret string, timeout time.Duration) string
-	// FirstUse reports whether a client agent sees a secret for the first time. Optional.
-	FirstUse func(secret string) bool
 	// AgentSecret returns the secret that requests of this agent itself carry to other agents.
 	// Optional.
 	AgentSecret func() string

@@ -26,12 +26,6 @@ func (inv *Invoker) AwaitAccessor(secret string, timeout time.Duration) string {
 	return inv.cfg.Accessor(secret, timeout)
 }
 
-// SkipsLookup reports whether a read may count for its address, which saves a call for a token that is used only once. It must be the
-// token's first request, and the address's share must be unused, so that no limit can treat the two differently.
-func (inv *Invoker) SkipsLookup(secret string, address netip.Addr) bool {
-	return inv.cfg.FirstUse != nil && inv.cfg.FirstUse(secret) && inv.rates.Load().client == nil && inv.scheduler.Unused(address)
-}
-
 // IsServer reports whether an address belongs to one of this datacenter's servers.
 func (inv *Invoker) IsServer(address netip.Addr) bool {
 	working, _ := inv.Servers()

@@ -83,18 +83,6 @@ func (s *Scheduler) BeginBackground(c Caller, address netip.Addr, route string) 
 	return r
 }
 
-// Unused reports whether no open request counts for an address.
-func (s *Scheduler) Unused(address netip.Addr) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, urgent := range []bool{false, true} {
-		if a := s.accounts[NewCaller("", address, urgent)]; a != nil && a.requests.Load() > 0 {
-			return false
-		}
-	}
-	return true
-}
-
 func (s *Scheduler) end(a *account, now time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
