@@ -58,7 +58,7 @@ type Query struct {
 	Window     time.Duration // 0: DefaultWindow
 	Series     bool          // adds time series; ignored without Service
 	Failing    bool          // applies OnlyFailing, and omits the coverage; not with Service
-	Involved   bool          // limits the coverage to Service and the ends of its pairs
+	Involved   bool          // limits the coverage to Service, the ends of its pairs, and one silent service
 	wire.QueryOptions
 }
 

@@ -187,7 +187,8 @@ func TestCoverageFollowsTheCatalog(t *testing.T) {
 			kept.AddCoverage(env, noReports{}, &trafficrpc.Query{Service: "db"}, &got)
 			equal(t, "coverage", jsonOf(t, got), jsonOf(t, want))
 			kept.AddCoverage(env, noReports{}, &trafficrpc.Query{Service: "db", Involved: true}, &involved)
-			want.Summary.Coverage = slices.DeleteFunc(want.Summary.Coverage, func(c telemetry.Coverage) bool { return c.Service != "db" })
+			all := slices.Clone(want.Summary.Coverage) // each is silent, so the first one must remain
+			want.Summary.Coverage = slices.DeleteFunc(want.Summary.Coverage, func(c telemetry.Coverage) bool { return c.Service != "db" && c.Service != all[0].Service })
 			equal(t, "coverage of the involved services", jsonOf(t, involved.Summary), jsonOf(t, want.Summary))
 		}
 	})
