@@ -45,15 +45,9 @@ func kvList(env *Env, args *wire.KeyRequest, reply *wire.IndexedDirEntries) erro
 	return nil
 }
 
-// readsTree reports whether the caller may read every key with a prefix, so that no single key has to be checked. Under acl.trial,
-// each key is checked, so that the report names it.
+// readsTree reports whether the caller may read every key with a prefix, so that no single key has to be checked.
 func readsTree(env *Env, prefix string) bool {
-	if g, ok := env.Rights.(*acl.Grant); ok {
-		if _, inTrial := g.Rights.(*acl.Trial); inTrial {
-			return false
-		}
-	}
-	return env.allows(acl.Right{Resource: acl.KeyResource, Access: acl.ReadPrefix, Name: prefix})
+	return env.allowsAll(acl.Right{Resource: acl.KeyResource, Access: acl.ReadPrefix, Name: prefix})
 }
 
 // KVListKeys returns the keys with a prefix, up to a separator.

@@ -64,6 +64,17 @@ func TestTrialReportsEachListedKey(t *testing.T) {
 	}
 }
 
+func TestTrialReportsOnlyNeededPermissions(t *testing.T) {
+	var reported []acl.Right
+	trial := acl.NewTrial(acl.Compile(nil, acl.Options{DefaultAllow: true}), func(r acl.Right) { reported = append(reported, r) })
+	env := &Env{View: linkedStore(t).View(), Rights: &acl.Grant{Rights: trial}}
+	err := errors.Join(listNodes(env, new(wire.DCSpecificRequest), new(wire.IndexedNodes)),
+		meshMap(env, &wire.ServiceSpecificRequest{ServiceName: "web"}, new(wire.IndexedMeshMap)))
+	if err != nil || !slices.Contains(reported, acl.NodeRead("n")) || slices.Contains(reported, acl.NodeReadAll) || slices.Contains(reported, acl.ServiceReadAll) {
+		t.Errorf("reported %v, %v; want single names", reported, err)
+	}
+}
+
 // TestDeleteTreeNeedsAllKeys: whoever deletes a tree needs the right to write each key that may be in it.
 func TestDeleteTreeNeedsAllKeys(t *testing.T) {
 	for _, tt := range []struct {

@@ -14,7 +14,7 @@ var MeshMap = Read[wire.ServiceSpecificRequest, wire.IndexedMeshMap]{"Internal.M
 
 func meshMap(env *Env, args *wire.ServiceSpecificRequest, reply *wire.IndexedMeshMap) error {
 	around := args.ServiceName
-	if !env.allows(acl.ServiceReadAll) { // the hidden calls and ResultsFilteredByACLs depend on the whole map
+	if around != "" && !env.allowsAll(acl.ServiceReadAll) { // the hidden calls and ResultsFilteredByACLs depend on the whole map
 		around = ""
 	}
 	index, changed, services, outside := env.View.MeshMap(env.Watch, env.Datacenter, around)

@@ -34,9 +34,20 @@ func selected[T any](env *Env, meta *wire.QueryMeta, items []T, allows func(acl.
 	return items
 }
 
+// allowsAll reports whether the caller has a permission for many names, which saves a check for each. It is false under acl.trial,
+// whose reports must name only the permissions that a request needs.
+func (env *Env) allowsAll(r acl.Right) bool {
+	if g, ok := env.Rights.(*acl.Grant); ok {
+		if _, inTrial := g.Rights.(*acl.Trial); inTrial {
+			return false
+		}
+	}
+	return env.allows(r)
+}
+
 // readsCatalog reports whether the caller may read every node and service, whatever their names are.
 func (env *Env) readsCatalog() bool {
-	return env.seesAll() || env.allows(acl.NodeReadAll) && env.allows(acl.ServiceReadAll)
+	return env.seesAll() || env.allowsAll(acl.NodeReadAll) && env.allowsAll(acl.ServiceReadAll)
 }
 
 // unlessReadsCatalog returns the permission check for a list of the whole catalog, or nil if no item can fail it.
