@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	jsonv2 "encoding/json/v2"
@@ -21,27 +22,33 @@ func JSON(ctx context.Context, v any) ([]byte, error) {
 	if size <= maxBuffered {
 		return json.Marshal(v)
 	}
-	out := &output{done: ctx.Done(), bytes: make([]byte, 0, size+size/16)}
+	out := &output{ctx: ctx, bytes: make([]byte, 0, size+size/16)}
 	err := jsonv2.MarshalWrite(out, v, json.DefaultOptionsV1())
-	if err != nil && ctx.Err() != nil {
-		return nil, context.Cause(ctx)
+	if err = cmp.Or(out.err, err); err != nil {
+		return nil, err
 	}
-	return out.bytes, err
+	return out.bytes, nil
 }
 
-// output collects the parts of a large value, until done is closed.
+// output collects the parts of a large value, within the memory budget of ctx.
 type output struct {
-	done  <-chan struct{}
+	ctx   context.Context
 	bytes []byte
+	err   error // why it has stopped
 }
 
-// Write implements io.Writer.
+// Write implements io.Writer. Escapes can make a text six times as long as its estimate.
 func (o *output) Write(part []byte) (int, error) {
-	select {
-	case <-o.done:
-		return 0, context.Canceled
-	default:
-		o.bytes = append(o.bytes, part...)
-		return len(part), nil
+	if o.err = context.Cause(o.ctx); o.err != nil {
+		return 0, o.err
 	}
+	if needed := len(o.bytes) + len(part); needed > cap(o.bytes) {
+		size := max(needed, cap(o.bytes)*3/2)
+		if o.err = memory.Of(o.ctx).Take(o.ctx, int64(size-cap(o.bytes))); o.err != nil {
+			return 0, o.err
+		}
+		o.bytes = append(make([]byte, 0, size), o.bytes...)
+	}
+	o.bytes = append(o.bytes, part...)
+	return len(part), nil
 }

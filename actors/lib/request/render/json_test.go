@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,6 +48,16 @@ func TestJSONReservesMemoryFirst(t *testing.T) {
 	account := memory.New(1<<20, 2<<20).Open(netip.Addr{})
 	if _, err := JSON(memory.With(t.Context(), &account), []unencodable{{strings.Repeat("x", 2<<20)}}); err == nil {
 		t.Error("a list that exceeds the memory limit was accepted")
+	}
+}
+
+func TestJSONReservesMemoryForEscapes(t *testing.T) {
+	for letter, fits := range map[string]bool{"x": true, "<": false} {
+		account := memory.New(4<<20, 4<<20).Open(netip.Addr{})
+		list := slices.Repeat([]string{strings.Repeat(letter, 1<<10)}, 2<<10)
+		if _, err := JSON(memory.With(t.Context(), &account), list); (err == nil) != fits {
+			t.Errorf("2 MiB of %s with a limit of 4 MiB: %v", letter, err)
+		}
 	}
 }
 
