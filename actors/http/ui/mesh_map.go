@@ -95,7 +95,7 @@ func (m *meshMap) healthOf(s *wire.MeshService) *meshHealth {
 	if s == nil {
 		return nil
 	}
-	return &meshHealth{s, s.Instances == 0 && m.exits[s.Name] != "", m.proxiesDown[s.Name]}
+	return &meshHealth{s, s.Instances == 0 && m.exits[s.Name] != "", m.proxiesDown[identity.Fold(s.Name)]}
 }
 
 // DefaultAction returns what happens to connections that no intention matches.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
+	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -43,7 +44,7 @@ func (r *pageRequest) proxiesDownIn(m *wire.MeshMap) map[string]proxiesDown {
 		from := len(r.reads)
 		for _, s := range critical {
 			instances, _ := r.instancesOf(s.Name) // the map is still useful without the count
-			down[s.Name] = serviceHead{Instances: instances}.ProxiesDown()
+			down[identity.Fold(s.Name)] = serviceHead{Instances: instances}.ProxiesDown()
 		}
 		for i := range r.reads[from:] {
 			r.reads[from+i].index = 0 // as after glance
@@ -58,7 +59,7 @@ func (r *pageRequest) proxiesDownIn(m *wire.MeshMap) map[string]proxiesDown {
 	for _, s := range summaries {
 		for _, checks := range s.InstanceChecks() {
 			if isProxyDown(checks) {
-				down[s.Name]++
+				down[identity.Fold(s.Name)]++
 			}
 		}
 	}

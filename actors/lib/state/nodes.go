@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/go-memdb"
 
@@ -215,6 +216,9 @@ func (q *Queries) Nodes(ws memdb.WatchSet, filters map[string]string) (uint64, w
 		if wire.SatisfiesMeta(n.Meta, filters) {
 			nodes = append(nodes, n)
 		}
+	}
+	if len(filters) > 0 { // that index orders very long names by their hash
+		slices.SortFunc(nodes, func(a, b *wire.Node) int { return strings.Compare(identity.Fold(a.Node), identity.Fold(b.Node)) })
 	}
 	return q.maxIndex(tableNodes), nodes
 }
