@@ -232,6 +232,12 @@ func (s *sentEntry) CodecDecodeSelf(dec *codec.Decoder) {
 	if err := skipAllWithin(raw, max(len(raw), s.allowance)); err != nil {
 		panic(err) // the decoder returns it
 	}
+	if own := reflect.New(reflect.TypeOf(s.ConfigEntry).Elem()).Interface().(ConfigEntry); decodeByPlan(raw, own) {
+		if again, err := Encode(0, own); err == nil && bytes.Equal(again[1:], raw) { // so it has all fields of the type, and no others
+			s.ConfigEntry, s.rules = own, OwnChainRules
+			return
+		}
+	}
 	var all map[string]any
 	for _, out := range []any{s.ConfigEntry, &all} {
 		if err := decode(raw, out); err != nil {
