@@ -3,6 +3,7 @@ package gossip
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/actor-consul/consul/messages"
@@ -68,11 +69,11 @@ func (a announcedMembers) diff(now []messages.Member) []*messages.MembersChanged
 			a[m.Name] = m
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(a)) {
-		if !here[name] {
-			add(messages.Reaped, a[name])
-			delete(a, name)
-		}
+	gone := slices.DeleteFunc(slices.AppendSeq(make([]string, 0, len(a)), maps.Keys(a)), func(name string) bool { return here[name] })
+	slices.Sort(gone)
+	for _, name := range gone {
+		add(messages.Reaped, a[name])
+		delete(a, name)
 	}
 	return changes
 }
@@ -102,7 +103,8 @@ func changeOfStatus(s messages.MemberStatus) (messages.MembershipChange, bool) {
 
 // sameButStatus reports whether a and b are equal except for their status.
 func sameButStatus(a, b messages.Member) bool {
-	return a.Addr == b.Addr && a.Port == b.Port && maps.Equal(a.Tags, b.Tags)
+	sameMap := reflect.ValueOf(a.Tags).Pointer() == reflect.ValueOf(b.Tags).Pointer() // Serf keeps the map until the tags change
+	return a.Addr == b.Addr && a.Port == b.Port && (sameMap || maps.Equal(a.Tags, b.Tags))
 }
 
 // sortByName sorts members as a view has them.

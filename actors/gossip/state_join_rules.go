@@ -50,7 +50,7 @@ type holders struct {
 
 // newHolders returns the holders among members. It always includes self.
 func newHolders(self messages.Member, members []messages.Member) *holders {
-	h := &holders{self: self, names: map[string]messages.Member{}, ids: map[string]messages.Member{}}
+	h := &holders{self: self, names: make(map[string]messages.Member, len(members)), ids: make(map[string]messages.Member, len(members))}
 	h.add(self)
 	for _, m := range members {
 		if m.Name != self.Name && announcedStatus(m.Status) == messages.MemberAlive {

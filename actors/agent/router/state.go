@@ -73,7 +73,7 @@ func gatherFailed(into map[string][]messages.Server, pool *messages.PoolView, ma
 	if pool == nil {
 		return
 	}
-	for _, m := range pool.Members { // sorted by name
+	for _, m := range pool.ServerCandidates() { // sorted by name
 		if s, ok := m.Server(); ok && s.Status == messages.MemberFailed && match(s.Datacenter) && !pool.Foreign(s) {
 			into[s.Datacenter] = append(into[s.Datacenter], s)
 		}
@@ -85,7 +85,7 @@ func (s *state) gather(into map[string]map[string]messages.Server, pool *message
 	if pool == nil {
 		return
 	}
-	for _, m := range pool.Members {
+	for _, m := range pool.ServerCandidates() {
 		server, ok := m.Server()
 		if !ok || server.Status != messages.MemberAlive || !match(server.Datacenter) || pool.Foreign(server) {
 			continue
