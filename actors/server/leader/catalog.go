@@ -20,13 +20,11 @@ type catalog struct{ view *state.View }
 
 // NodeEntry implements Catalog.
 func (c catalog) NodeEntry(name string) (*wire.Node, *wire.HealthCheck, *wire.NodeService) {
-	_, node := c.view.Node(nil, name)
+	node := c.view.StoredNode(name)
 	if node == nil {
 		return nil, nil, nil
 	}
-	_, serf := c.view.NodeCheck(nil, name, wire.SerfCheckID)
-	_, consul := c.view.NodeService(nil, name, wire.ConsulServiceID)
-	return node, serf, consul
+	return node, c.view.StoredCheck(name, wire.SerfCheckID), c.view.StoredService(name, wire.ConsulServiceID)
 }
 
 // NodeName implements Catalog.

@@ -12,7 +12,7 @@
 // When the server becomes leader, the actor first waits for a barrier: every entry that
 // earlier leaders committed must be applied here. Then it reconciles all members, because
 // it did not see the changes that happened under another leader. After that it reconciles
-// on every membership change, and once a minute in case a change was missed. When a
+// on every relevant membership change, and once a minute in case a change was missed. When a
 // snapshot is restored, it starts again with the barrier, because the restored catalog
 // may differ from the members in any way.
 //
@@ -168,6 +168,7 @@ type leaderActor struct {
 	servers       map[string]messages.Server // alive servers by name and datacenter
 	nameConflicts map[string]string          // members whose name another member has in the catalog, to that member's name
 	pending       bool                       // reconcile again when the running writes are done
+	compared      *messages.PoolView         // the LAN pool in the last reconciliation
 	timer         mailbox.Timer
 	reports       mailbox.Timer
 }
@@ -405,7 +406,7 @@ func (a *leaderActor) watchEntries() {
 
 func (a *leaderActor) membersChanged(msg *messages.MembersChanged) {
 	a.logServers(msg.Members)
-	if msg.Pool == messages.LAN {
+	if msg.Pool == messages.LAN && (msg.Change != messages.Updated || !sameForCatalog(msg.Members, a.compared, a.cfg.LAN.Load())) {
 		if msg.Change == messages.Reaped && a.leadership != nil {
 			a.leadership.missing.reap(msg.Members)
 		}

@@ -55,7 +55,7 @@ func (a *leaderActor) reconcile() {
 // nodes without a member alone: it may become leader before it has learned of thousands of members.
 func (a *leaderActor) changes(rejoining, restored bool) []*change {
 	pool := a.cfg.LAN.Load()
-	if pool == nil {
+	if a.compared = pool; pool == nil {
 		return nil
 	}
 	catalog := a.cfg.Catalog()
@@ -63,15 +63,9 @@ func (a *leaderActor) changes(rejoining, restored bool) []*change {
 		e.node, e.serf, e.consul = catalog.NodeEntry(node)
 		return e
 	}
-	byID := func(id string) catalogNode {
-		if name, found := catalog.NodeName(id); found {
-			return stored(name)
-		}
-		return catalogNode{}
-	}
 	var all []*change
 	alive, reported := aliveByID(pool.Members), catalog.ReportedChecks()
-	for _, m := range a.leadership.renames.current(pool.Members, a.cfg.NodeName, byID, time.Now()) {
+	for _, m := range a.leadership.renames.current(pool.Members, a.cfg.NodeName, catalog, time.Now()) {
 		if m.Tags["dc"] != a.cfg.Datacenter {
 			continue
 		}

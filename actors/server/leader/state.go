@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/actor-consul/consul/actors/lib/rules/healthtag"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -72,6 +73,19 @@ func (s reconciler) replaceNode(m messages.Member, stored catalogNode) *change {
 	}
 }
 
+// catalogTags lists the tags of a client agent that a reconciliation reads.
+var catalogTags = []string{"role", "dc", "id", healthtag.Name, messages.ReturnsTag}
+
+// sameForCatalog reports whether the updated members are client agents that are reconciled in the same way in both views.
+func sameForCatalog(updated []messages.Member, was, is *messages.PoolView) bool {
+	return was != nil && len(updated) > 0 && !slices.ContainsFunc(updated, func(m messages.Member) bool {
+		a, _ := was.Member(m.Name)
+		b, _ := is.Member(m.Name)
+		differs := func(tag string) bool { return a.Tags[tag] != b.Tags[tag] }
+		return b.Tags["role"] != "node" || a.Status != b.Status || a.Addr != b.Addr || slices.ContainsFunc(catalogTags, differs)
+	})
+}
+
 // aliveByID returns the names of the alive members by node ID in lower case.
 func aliveByID(members []messages.Member) map[string]string {
 	names := make(map[string]string, len(members))
@@ -99,13 +113,12 @@ func (s reconciler) alive(m messages.Member, stored catalogNode) *change {
 		return nil
 	}
 	service := s.service(m)
-	want := s.registration(m, service)
 	if stored.node != nil &&
 		stored.serf != nil && stored.serf.Status == wire.HealthPassing && stored.serf.Output == wire.SerfCheckAliveOutput &&
 		(service == nil || sameService(stored.consul, service)) {
 		return nil
 	}
-	return &change{register: want, logLine: "member '" + m.Name + "' joined, marking health alive"}
+	return &change{register: s.registration(m, service), logLine: "member '" + m.Name + "' joined, marking health alive"}
 }
 
 // failed marks the node of a failed member as critical. It does not register a missing

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/actor-consul/consul/messages"
@@ -20,8 +21,8 @@ type renames struct {
 	waiting map[string]time.Time
 }
 
-// current returns the members to reconcile. self is the leader's name, and byID looks up a node by its ID.
-func (r *renames) current(members []messages.Member, self string, byID func(id string) catalogNode, now time.Time) []messages.Member {
+// current returns the members to reconcile. self is the leader's name.
+func (r *renames) current(members []messages.Member, self string, catalog Catalog, now time.Time) []messages.Member {
 	liveNames := make(map[string]int, len(members))
 	for _, m := range members {
 		if id := nodeID(m); id != "" && m.Status == messages.MemberAlive {
@@ -38,16 +39,13 @@ func (r *renames) current(members []messages.Member, self string, byID func(id s
 		if m.Status != messages.MemberAlive {
 			continue // a former name
 		}
-		since, ok := r.waiting[m.Name]
-		if !ok {
-			since = now
-		}
-		stored := byID(m.Tags["id"])
-		registered := stored.node != nil && identity.Equal(stored.node.Node, m.Name)
-		aheadOfGossip := stored.node != nil && stored.serf == nil && now.Sub(since) < renameGrace
-		if !registered && (live > 1 || aheadOfGossip) {
-			waiting[m.Name] = since
-			continue
+		if name, found := catalog.NodeName(m.Tags["id"]); !found || !identity.Equal(name, m.Name) {
+			since := cmp.Or(r.waiting[m.Name], now)
+			_, serf, _ := catalog.NodeEntry(name)
+			if aheadOfGossip := found && serf == nil && now.Sub(since) < renameGrace; live > 1 || aheadOfGossip {
+				waiting[m.Name] = since
+				continue
+			}
 		}
 		selected = append(selected, m)
 	}
