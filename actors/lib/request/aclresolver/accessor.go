@@ -33,8 +33,8 @@ func (r *Resolver) Accessor(secret string, timeout time.Duration) string {
 	return ""
 }
 
-// lastKnown returns the permissions that the servers last reported for a token. If there are none, it may start a lookup, which
-// closes done.
+// lastKnown returns the grant that the servers last reported for a token, whose Rights must not be read. If there is none, it may start
+// a lookup, which closes done.
 func (r *Resolver) lastKnown(secret string) (_ acl.Rights, done <-chan struct{}) {
 	t, ok := r.remoteTokens.get(secret)
 	if !ok {

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
 	"github.com/actor-consul/consul/actors/lib/util/wallclock"
 )
 
@@ -79,6 +80,7 @@ func (r *Resolver) startLookup(secret string, t *remoteToken, finished func()) {
 	l := &lookup{done: make(chan struct{}), stalled: sync.OnceValue(func() bool { return r.pingIfSlow(running, began) })}
 	t.reading, t.asked = l, began
 	go func() {
+		listener.GrowStack[listener.Stack16KiB]()
 		l.answered = r.readRemote(secret, t)
 		cancel()
 		finished()

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"unique"
 
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
@@ -71,6 +72,8 @@ type remoteToken struct {
 	confirmed time.Time   // when a server last returned the token, for a request or a recheck
 	doubted   bool        // the last recheck failed although the servers resolved other tokens, so the down policy does not extend it
 	options   acl.Options // with which rights were compiled
+
+	rules []unique.Handle[named] // set while the grant in rights lacks its Rights; tokens share equal texts
 }
 
 // remote returns the rights of a token at a client agent.
@@ -112,6 +115,9 @@ func (r *Resolver) newToken(secret string) *remoteToken {
 
 // remoteRights returns the rights that follow from the last answer. The caller holds the lock of t.
 func (r *Resolver) remoteRights(t *remoteToken) acl.Rights {
+	if grant, ok := t.rights.(*acl.Grant); ok && grant.Rights == nil {
+		r.compileToken(t, grant)
+	}
 	age := wallclock.Since(t.at)
 	switch {
 	case t.missing != nil:
@@ -212,18 +218,27 @@ func identitiesOf(reply *wire.ACLTokenResponse) []*wire.ACLIdentities {
 	return identities
 }
 
-// confirm stores the permissions of a token that a server has returned. The caller holds the lock of t.
+// confirm stores a token that a server has returned. A forwarded request needs only the accessor ID, so the rules are not compiled
+// before the first local decision. The caller holds the lock of t.
 func (r *Resolver) confirm(secret string, t *remoteToken, reply *wire.ACLTokenResponse) {
-	rules, options := r.rulesInEffect(reply.ExpandedPolicies, identitiesOf(reply)), r.options()
-	slices.SortFunc(rules, func(a, b named) int { return cmp.Compare(a.name, b.name) }) // a server's order must not change the acl.Class
-	grant := &acl.Grant{
-		Rights:    r.rightsOf(r.compileAll(rules, options), reply.Token.AccessorID),
-		Accessor:  reply.Token.AccessorID,
-		Local:     reply.Token.Local,
-		Anonymous: secret == wire.ACLTokenAnonymousSecret,
+	was, _ := t.rights.(*acl.Grant)
+	grant := &acl.Grant{Accessor: reply.Token.AccessorID, Local: reply.Token.Local, Anonymous: secret == wire.ACLTokenAnonymousSecret}
+	t.rights, t.rules, t.missing, t.options, t.confirmed, t.doubted = grant, nil, nil, r.options(), time.Now(), false
+	for _, rules := range r.rulesInEffect(reply.ExpandedPolicies, identitiesOf(reply)) {
+		t.rules = append(t.rules, unique.Make(rules))
 	}
-	if was, ok := t.rights.(*acl.Grant); ok {
+	if was != nil && was.Rights != nil { // unchanged rules must keep their authorizer
+		r.compileToken(t, grant)
 		r.succeed(grant, was)
 	}
-	t.rights, t.missing, t.options, t.confirmed, t.doubted = grant, nil, options, time.Now(), false
+}
+
+// compileToken completes the grant of t. The caller holds the lock of t.
+func (r *Resolver) compileToken(t *remoteToken, grant *acl.Grant) {
+	rules := make([]named, len(t.rules))
+	for i, handle := range t.rules {
+		rules[i] = handle.Value()
+	}
+	slices.SortFunc(rules, func(a, b named) int { return cmp.Compare(a.name, b.name) }) // a server's order must not change the acl.Class
+	grant.Rights, t.rules = r.rightsOf(r.compileAll(rules, t.options), grant.Accessor), nil
 }
