@@ -23,6 +23,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/fair"
 	"github.com/actor-consul/consul/actors/lib/request/healthstream"
 	"github.com/actor-consul/consul/actors/lib/request/limits"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/actors/lib/util/throttle"
 	"github.com/actor-consul/consul/messages"
@@ -50,6 +51,10 @@ type api struct {
 	healthStreams     *healthstream.Hub
 	compressedStreams listener.Slots
 	prometheus        *promtraffic.Client
+
+	services               render.Cache[shownService]
+	lanMembers, wanMembers render.Cache[member]
+	events                 render.Cache[messages.UserEvent]
 
 	closing       context.Context    // done when the listener closes; ends all requests
 	draining      context.Context    // done when a drain begins; blocking queries then return the current state at once

@@ -3,13 +3,13 @@ package http
 import (
 	"encoding/binary"
 	"net/http"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/hashicorp/go-uuid"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/secret"
@@ -58,26 +58,32 @@ func eventList(r *request) (*answer, error) {
 	if wait <= 0 {
 		wait = maxEventWait
 	}
-	timeout := time.NewTimer(min(wait, maxEventWait))
-	defer timeout.Stop()
+	deadline, name := time.Now().Add(min(wait, maxEventWait)), r.param("name")
 	for {
 		view := r.api.cfg.Events.Load()
 		if view == nil {
 			return nil, messages.ErrUnavailable
 		}
-		events, err := r.visible(filterByName(view.Events, r.param("name")))
+		visible, err := r.filter()
 		if err != nil {
 			return nil, err
 		}
-		index := eventIndex(events)
-		ans := jsonAnswer(events)
+		shown, newest := &render.Joined[messages.UserEvent]{Brackets: "[]", Total: len(view.Events), Cache: &r.api.events}, ""
+		for _, e := range view.Events {
+			if (name == "" || e.Name == name) && visible.shows(acl.EventRead(e.Name)) {
+				shown.Add(e.ID, e)
+				newest = e.ID
+			}
+		}
+		index := eventIndex(newest)
+		ans := jsonAnswer(shown)
 		ans.header = http.Header{"X-Consul-Index": {strconv.FormatUint(index, 10)}}
 		if index != opts.MinQueryIndex { // the index of a newer event may be lower, so compare for equality
 			return ans, nil
 		}
 		select {
 		case <-view.Changed:
-		case <-timeout.C:
+		case <-time.After(time.Until(deadline)):
 			return ans, nil
 		case <-r.api.draining.Done():
 			return ans, nil
@@ -87,37 +93,11 @@ func eventList(r *request) (*answer, error) {
 	}
 }
 
-// visible returns the events that the client may read.
-func (r *request) visible(events []messages.UserEvent) ([]messages.UserEvent, error) {
-	visible, err := r.filter()
-	if err != nil || acl.Unlimited(visible.rights) {
-		return events, err
-	}
-	return slices.DeleteFunc(slices.Clone(events), func(e messages.UserEvent) bool { return !visible.shows(acl.EventRead(e.Name)) }), nil
-}
-
-// filterByName returns the events with a name, or all events if name is empty.
-func filterByName(events []messages.UserEvent, name string) []messages.UserEvent {
-	if name == "" {
-		return orEmpty(events)
-	}
-	found := []messages.UserEvent{}
-	for _, e := range events {
-		if e.Name == name {
-			found = append(found, e)
-		}
-	}
-	return found
-}
-
 // eventIndex returns the index for a list of events: the two halves of the ID of the newest
 // event, XORed, as in Consul's client. It is never 0, because a request with index 0 does not
 // wait.
-func eventIndex(events []messages.UserEvent) uint64 {
-	if len(events) == 0 {
-		return 1
-	}
-	id, err := uuid.ParseUUID(events[len(events)-1].ID)
+func eventIndex(newestID string) uint64 {
+	id, err := uuid.ParseUUID(newestID)
 	if err != nil {
 		return 1
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/mesh/overrides"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
@@ -44,17 +45,25 @@ func agentServices(r *request) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown, view := map[string]shownService{}, r.local()
+	view := r.local()
+	shown := &render.Joined[shownService]{Brackets: "{}", Total: view.Services.Len(), Cache: &r.api.services}
 	for id, s := range view.Services.All() {
 		if !visible.shows(acl.ServiceRead(s.Service)) {
 			continue
 		}
-		a, err := agentServiceOf(view.Service(id), r.api.cfg.Facts.Datacenter)
+		central, reason := view.Central.Get(id), view.RefusedServices[id]
+		current := func(c shownService) bool {
+			return c.registered == s && c.central == central && c.NotInCatalog == reason
+		}
+		item, err := shown.Get(id, current, func() (shownService, error) {
+			a, err := agentServiceOf(view.Service(id), r.api.cfg.Facts.Datacenter)
+			return shownService{a, reason, s, central}, err
+		})
 		if err != nil {
 			return nil, err
 		}
-		if filter.Match(a) {
-			shown[id] = shownService{a, view.RefusedServices[id]}
+		if filter.Match(item.Value.AgentService) {
+			shown.Items = append(shown.Items, item)
 		}
 	}
 	return jsonAnswer(shown), filter.Err()
@@ -64,6 +73,9 @@ func agentServices(r *request) (*answer, error) {
 type shownService struct {
 	*consul.AgentService
 	NotInCatalog string `json:",omitempty"` // why the ACLs keep it out of the catalog
+
+	registered *wire.NodeService // this and central are the immutable sources of AgentService
+	central    *wire.ServiceConfigResponse
 }
 
 // How long a request with ?hash waits for a change of a service. Up to 1/hashJitter of the time is
@@ -85,8 +97,7 @@ func agentService(r *request) (*answer, error) {
 		return nil, err
 	}
 	wait := min(cmp.Or(opts.MaxQueryTime, defaultHashWait), maxHashWait)
-	timeout := time.NewTimer(wait + rand.N(wait/hashJitter+1))
-	defer timeout.Stop()
+	deadline := time.Now().Add(wait + rand.N(wait/hashJitter+1))
 	for timedOut := false; ; {
 		view := r.local()
 		a, hash, err := hashedService(r, view)
@@ -100,7 +111,7 @@ func agentService(r *request) (*answer, error) {
 		}
 		select {
 		case <-view.Changed:
-		case <-timeout.C:
+		case <-time.After(time.Until(deadline)):
 			timedOut = true
 		case <-r.api.draining.Done():
 			timedOut = true

@@ -1,11 +1,12 @@
 package http
 
 import (
+	"cmp"
 	"net/http"
-	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
 )
@@ -40,12 +41,12 @@ func agentMembers(r *request) (*answer, error) {
 	}
 	segment := r.param("segment")
 	all := segment == "" || segment == anySegment
-	published := r.api.cfg.LANView
+	published, cache := r.api.cfg.LANView, &r.api.lanMembers
 	if r.flag("wan") {
 		if !all {
 			return nil, newError(http.StatusBadRequest, "Cannot provide a segment with wan=true")
 		}
-		published = r.api.cfg.WANView
+		published, cache = r.api.cfg.WANView, &r.api.wanMembers
 	}
 	filter, err := endpoint.CompileFilter[member](dispatch.FilterTime(r.Context()), r.param("filter"))
 	if err != nil {
@@ -55,14 +56,14 @@ func agentMembers(r *request) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	shown := []member{}
-	if view := load(published); view != nil {
-		for _, m := range view.Members {
-			if visible.shows(acl.NodeRead(m.Name)) && (all || m.Tags["segment"] == segment) {
-				shown = append(shown, memberOf(m))
+	members := cmp.Or(load(published), &messages.PoolView{}).Members
+	shown := &render.Joined[member]{Brackets: "[]", Total: len(members), Cache: cache}
+	for _, m := range members {
+		if visible.shows(acl.NodeRead(m.Name)) && (all || m.Tags["segment"] == segment) {
+			if m := memberOf(m); filter.Match(m) {
+				shown.Add(m.Name, m)
 			}
 		}
 	}
-	shown = slices.DeleteFunc(shown, func(m member) bool { return !filter.Match(m) })
 	return jsonAnswer(shown), filter.Err()
 }
