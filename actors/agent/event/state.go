@@ -20,18 +20,14 @@ const (
 	version = 1
 )
 
-// ring holds the newest events, the oldest first. Its slice is published, so it is never
-// changed in place.
+// ring holds the newest events, the oldest first. Its slice is published, so it is only
+// appended to.
 type ring struct{ events []messages.UserEvent }
 
 // add returns a ring with one more event, and without the oldest one if the ring was
 // full.
 func (r ring) add(e messages.UserEvent) ring {
-	kept := r.events
-	if len(kept) >= ringSize {
-		kept = kept[len(kept)-ringSize+1:]
-	}
-	return ring{append(slices.Clip(slices.Clone(kept)), e)}
+	return ring{append(r.events[max(0, len(r.events)-ringSize+1):], e)}
 }
 
 // handle has the msgpack settings of Consul's user events: structs are maps, and the

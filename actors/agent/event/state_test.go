@@ -123,6 +123,18 @@ func TestRing(t *testing.T) {
 	}
 }
 
+func TestRingIsRarelyCopied(t *testing.T) {
+	var r ring
+	const events = 4 * ringSize
+	if n := testing.AllocsPerRun(1, func() {
+		for range events {
+			r = r.add(messages.UserEvent{})
+		}
+	}); n > events/16 {
+		t.Errorf("%v allocations for %d events", n, events)
+	}
+}
+
 // FuzzDecode reads arbitrary payloads. An event that can be decoded must be the same
 // after it was encoded and decoded again.
 func FuzzDecode(f *testing.F) {
