@@ -200,7 +200,7 @@ func (p *persister) writeFiles(records []record) error {
 		if r.kind != kindResult {
 			folders[filepath.Dir(path)] = true
 		}
-		if r.deleted() || r.fromConfig || p.renewResult(path, r) {
+		if r.deleted() || r.fromConfig || p.renewResult(path, r, len(records) == 1) {
 			continue
 		}
 		tmp, err := writeTempFile(path, r)
@@ -237,10 +237,11 @@ func (p *persister) writeFiles(records []record) error {
 // sectorSize is the size up to which result files are padded with spaces. A disk writes one sector completely or not at all.
 const sectorSize = 512
 
-// renewResult overwrites a result file in place if its status and size stay the same, and reports whether it did. Replacing a file
-// costs more than all the rest of a TTL update.
-func (p *persister) renewResult(path string, r record) bool {
-	if old := p.records[r.recordKey].result; old == nil || r.result == nil || old.status != r.result.status {
+// renewResult overwrites a result file in place if its size stays the same, and reports whether it did. Replacing a file costs more than
+// all the rest of a TTL update. A new status requires maySync, because an overwritten file reaches the disk later than a replaced one.
+func (p *persister) renewResult(path string, r record, maySync bool) bool {
+	old := p.records[r.recordKey].result
+	if old == nil || r.result == nil || old.status != r.result.status && !maySync {
 		return false
 	}
 	text, err := encode(r)
@@ -255,7 +256,8 @@ func (p *persister) renewResult(path string, r record) bool {
 	if info, err := f.Stat(); err == nil && info.Size() == sectorSize {
 		written, _ = f.Write(text) // after an error, the caller replaces the file
 	}
-	return f.Close() == nil && written == sectorSize
+	synced := old.status == r.result.status || f.Sync() == nil
+	return f.Close() == nil && written == sectorSize && synced
 }
 
 // A tempFile is a complete file that still has to be renamed.
