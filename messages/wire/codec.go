@@ -103,6 +103,9 @@ func (e *planEncoder) entry(t MessageType, msg any) ([]byte, error) {
 	if e.err != nil {
 		return nil, fmt.Errorf("encode %s entry: %w", t, e.err)
 	}
+	if cap(buf) > maxKeptBuffer && cap(buf)-len(buf) < len(buf)/8 { // the encoder does not keep it, and a copy would save little memory
+		return slices.Clip(buf), nil
+	}
 	return slices.Clip(bytes.Clone(buf)), nil
 }
 

@@ -32,9 +32,9 @@ func ReadValue(r io.Reader, buf []byte, limit int) ([]byte, error) {
 	return new(ValueReader).Append(r, buf, limit)
 }
 
-// Append appends the next value of r to buf, for Decode. It reads nothing beyond the value, and allocates memory only as data arrives,
-// whatever length the value declares. It returns io.EOF if r ends before the value begins, and ErrTooLarge as soon as it is certain
-// that buf would grow beyond limit bytes. It is much faster if r is a *bufio.Reader.
+// Append appends the next value of r to buf, for Decode. It reads nothing beyond the value, and allocates memory only as data arrives
+// or as Grow allows, whatever length the value declares. It returns io.EOF if r ends before the value begins, and ErrTooLarge as soon as
+// it is certain that buf would grow beyond limit bytes. It is much faster if r is a *bufio.Reader.
 func (v *ValueReader) Append(r io.Reader, buf []byte, limit int) (_ []byte, err error) {
 	buffered, _ := r.(*bufio.Reader)
 	for v.missing = 1; v.missing > 0 && err == nil; {
@@ -76,7 +76,7 @@ func (v *ValueReader) appendElement(r io.Reader, buf []byte, limit int) ([]byte,
 		if err := v.reserve(len(buf)); err != nil {
 			return nil, err
 		}
-		n := min(v.pending, readChunk)
+		n := min(v.pending, int64(max(readChunk, v.granted-len(buf))))
 		buf, err = appendFrom(r, buf, int(n))
 		v.pending -= n
 	}

@@ -9,7 +9,7 @@
 // reply is an empty map if Response.Error is set.
 //
 // This is the framing of net/rpc with the codec of github.com/hashicorp/net-rpc-msgpackrpc.
-// Unlike that codec, a Reader allocates memory only for data that has arrived, not for the
+// Unlike that codec, a Reader allocates memory only for data that has arrived or that it has reserved, not for the
 // length that the sender announces.
 //
 // The package opens no connections.
