@@ -144,15 +144,15 @@ func (r *request) readBody(limit int64, key string) error {
 	}
 	control := http.NewResponseController(r.out)
 	_ = control.SetReadDeadline(time.Now().Add(r.api.cfg.Limits.BodyTimeout)) // tests have no connection to set it on
-	body, err := io.ReadAll(io.LimitReader(r.Body, limit+1))
-	if err != nil {
+	body := bytes.NewBuffer(make([]byte, 0, max(r.ContentLength, 0)+bytes.MinRead))
+	if _, err := body.ReadFrom(io.LimitReader(r.Body, limit+1)); err != nil {
 		return incompleteBody(err)
 	}
-	if int64(len(body)) > limit {
+	if int64(body.Len()) > limit {
 		return tooLarge(limit+1, limit, key) // the real size is not known, but at least this
 	}
 	_ = control.SetReadDeadline(time.Time{}) // only now; see limitUnreadBody
-	r.body = body
+	r.body = body.Bytes()
 	return nil
 }
 
