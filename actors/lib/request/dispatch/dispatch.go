@@ -372,6 +372,9 @@ type invocation struct {
 	reply  any // a pointer to a zero reply, to be filled in
 	wait   queryWait
 
+	prepared   any         // the log entry's body, as validated before the write took its keys
+	preparedIn *state.View // the view for which prepared is valid
+
 	redirected bool // the client has not asked for the primary datacenter, which owns what the request is about
 	forAgent   bool // another agent has forwarded it, and can ask other servers itself
 	leaderOnly bool // the operation has failed with ErrNotLeader, so its retry goes to the leader even if it may be stale

@@ -113,3 +113,25 @@ func TestManyWantOneLock(t *testing.T) {
 		}
 	})
 }
+
+// TestExclusiveWriteIsValidatedOncePerState lets another write change the state during the first validation, or not.
+func TestExclusiveWriteIsValidatedOncePerState(t *testing.T) {
+	for changes := range 2 {
+		s, _ := lockServer(t)
+		s.held = nil
+		validations, counted := 0, endpoint.KVApply
+		counted.Prepare = func(env *endpoint.Env, args *wire.KVSRequest, reply *bool) (bool, error) {
+			if validations++; validations <= changes {
+				if err := s.put(t.Context(), "other", "v"); err != nil {
+					return false, err
+				}
+			}
+			return endpoint.KVApply.Prepare(env, args, reply)
+		}
+		var got bool
+		args := &wire.KVSRequest{Op: wire.KVLock, DirEnt: wire.DirEntry{Key: "k", Session: "a"}}
+		if err := dispatch.Write(t.Context(), s.inv.As(anonymous), counted, args, &got); err != nil || !got || validations != 1+changes {
+			t.Errorf("after %d changes: %d validations, acquired %v, %v", changes, validations, got, err)
+		}
+	}
+}

@@ -21,8 +21,9 @@ func (r *invocation) write(ctx context.Context, m endpoint.WriteMethod) error {
 	if !s.Leads() || !s.Ready || r.cfg.View().IntentionsNeedMigration() {
 		return messages.ErrNotLeader
 	}
+	r.preparedIn = r.cfg.View()
 	body, err := r.prepare(ctx, m)
-	if err != nil || body == nil {
+	if r.prepared = body; err != nil || body == nil {
 		return err
 	}
 	view := r.cfg.View()
@@ -70,12 +71,15 @@ func (r *invocation) lock(ctx context.Context, m endpoint.WriteMethod, term uint
 	}
 }
 
-// writeExclusively checks a write again and commits it, while no other request can acquire its locks. The check is valid only in
-// the given term: another leader may have granted a lock and invalidated its session.
+// writeExclusively checks a write again if the state has changed, and commits it, while no other request can acquire its locks. The check
+// is valid only in the given term: another leader may have granted a lock and invalidated its session.
 func (r *invocation) writeExclusively(ctx context.Context, m endpoint.WriteMethod, term uint64) error {
 	for {
 		view := r.cfg.View() // must not be newer than the view in which prepare checks the lock delays
-		body, err := r.prepare(ctx, m)
+		body, err := r.prepared, error(nil)
+		if view != r.preparedIn {
+			body, err = r.prepare(ctx, m)
+		}
 		if err != nil || body == nil {
 			return err
 		}
