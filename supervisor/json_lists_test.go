@@ -45,6 +45,24 @@ func TestForwardedListsEqualLeaders(t *testing.T) {
 	}
 }
 
+// TestForwardedValuesEqualLeaders reads large values, whose buffers the client agent reuses. Their sizes share a buffer.
+func TestForwardedValuesEqualLeaders(t *testing.T) {
+	t.Parallel()
+	c := &healthComparison{matrixCluster: newMatrixServer(t), t: t}
+	c.client = newACLSite(t, "client", 2, c.server, false)
+	c.startAgent(c.client)
+	for i, key := range []string{"a", "b", "c"} {
+		c.must(t, c.client, "PUT /v1/kv/large/"+key+"?flags=7", strings.Repeat(key, 100_000-i))
+	}
+	for _, params := range []string{"raw", "", "pretty", "raw&index=1", "raw&cached", "recurse", "raw&stale"} {
+		for _, key := range []string{"a", "b", "c", "none"} {
+			for _, token := range []string{matrixManager, "anonymous"} {
+				c.compareLists("GET /v1/kv/large/"+key+"?"+params, token)
+			}
+		}
+	}
+}
+
 // compareLists reads from the leader before and after the client agent, because the agents also write to the catalog.
 func (c *healthComparison) compareLists(request, token string) {
 	read := func(s *site) matrixResponse {

@@ -17,6 +17,7 @@ var (
 			if r.pathSuffix == "" {
 				return missing("key name")
 			}
+			args.AcceptsValue = !args.UseCache // ?cached keeps the reply for an outage
 			return keyArgs(r, args)
 		},
 	}.handle
@@ -94,6 +95,9 @@ func keyArgs(r *request, args *wire.KeyRequest) error {
 func showEntries(r *request, reply *wire.IndexedDirEntries) (*answer, error) {
 	if len(reply.Entries) == 0 {
 		return &answer{status: http.StatusNotFound}, nil
+	}
+	if reply.Trailer != nil { // such a reply is never shared
+		reply.Entries[0].Value = reply.Trailer
 	}
 	if r.flag("raw") && !r.flag("recurse") {
 		// A value may be a script, which a browser must not run. So it is sent as plain text, with

@@ -103,8 +103,8 @@ func (q query[A, R]) handle(r *request) (*answer, error) {
 // answer makes the answer for a result, with the headers of a read. It uses the cached encoding if there is one.
 func (q query[A, R]) answer(r *request, opts *wire.QueryOptions, result dispatch.Result[R]) (ans *answer, err error) {
 	switch {
-	case result.Meta.JSON != nil:
-		ans = jsonAnswer(encodedJSON(result.Meta.JSON))
+	case result.Meta.Trailer != nil && opts.AcceptsJSON:
+		ans = jsonAnswer(encodedJSON(result.Meta.Trailer))
 	case result.Cached == nil || q.encodingName == nil:
 		ans, err = q.show(r, result.Own())
 	default:

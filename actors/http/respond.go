@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/request/fair"
+	"github.com/actor-consul/consul/actors/lib/request/memory"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -97,6 +98,9 @@ func (a *api) respond(w *writer, r *request, ans *answer) {
 	body := compress(h, r.Request, e)
 	transport.LimitSendBuffer(r.Request, len(body))
 	a.writeBody(w, cmp.Or(e.status, http.StatusOK), body)
+	if ans.meta != nil && r.ProtoMajor == 1 { // after a stream reset, HTTP/2 may still be reading the body
+		memory.Recycle(ans.meta.Trailer) // a reply with a trailer is neither shared nor cached
+	}
 }
 
 // mayFlushLater reports whether net/http may send a response after the handler has returned. In HTTP/2, an earlier flush costs

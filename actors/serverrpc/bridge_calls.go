@@ -321,12 +321,12 @@ func (s *callStream) refuse(req *frame.RequestHeader, why error) error {
 // answer writes an answer. If that fails, it closes the stream.
 func (s *callStream) answer(call *call, shared *querycache.Answer, result error) {
 	var m frame.Message
-	var list []byte
+	var trailer []byte
 	var err error
-	canceled := call.share.Run(s.ctx, func() { m, list, err = s.encode(call, shared, result) })
+	canceled := call.share.Run(s.ctx, func() { m, trailer, err = s.encode(call, shared, result) })
 	if err = cmp.Or(canceled, err); err == nil {
-		call.share.Sent(len(m.Bytes()) + len(list))
-		err = s.write(m.Bytes(), list)
+		call.share.Sent(len(m.Bytes()) + len(trailer))
+		err = s.write(m.Bytes(), trailer)
 		m.Free()
 	}
 	if err != nil {
@@ -335,12 +335,14 @@ func (s *callStream) answer(call *call, shared *querycache.Answer, result error)
 	}
 }
 
-// encode returns the response with the call's reply, or with its error. list is the JSON that follows the message, or nil.
-func (s *callStream) encode(call *call, shared *querycache.Answer, err error) (_ frame.Message, list []byte, _ error) {
+// encode returns the response with the call's reply, or with its error. trailer follows the message, and may be nil.
+func (s *callStream) encode(call *call, shared *querycache.Answer, err error) (_ frame.Message, trailer []byte, _ error) {
 	var reply any
 	var size int64
 	if err == nil {
-		if list, err = call.listAsJSON(s.ctx, shared); list != nil {
+		if trailer = call.detachValue(); trailer != nil {
+			reply, err = call.reply, call.memory.Take(s.ctx, int64(len(trailer)))
+		} else if trailer, err = call.listAsJSON(s.ctx, shared); trailer != nil {
 			reply = call.reply.(wire.Reply).Meta()
 		} else if err == nil {
 			reply = encodedOnce(shared, call.reply)
@@ -357,29 +359,29 @@ func (s *callStream) encode(call *call, shared *querycache.Answer, err error) (_
 		if errors.Is(err, wire.ErrRetryElsewhere) || errors.Is(err, wire.ErrRetryLater) || errors.Is(err, messages.ErrOverloaded) {
 			call.share.Reject()
 		}
-		resp.Error, reply, list, size = err.Error(), struct{}{}, nil, 0
+		resp.Error, reply, trailer, size = err.Error(), struct{}{}, nil, 0
 	}
-	resp.JSONSize = len(list)
+	resp.TrailerSize = len(trailer)
 	m, err := frame.NewMessage(&resp, reply, int(size)+len(resp.ServiceMethod)+len(resp.Error)+headerSize)
-	call.memory.Keep(int64(len(m.Bytes()) + len(list)))
+	call.memory.Keep(int64(len(m.Bytes()) + len(trailer)))
 	if err != nil {
 		resp.Error = "the reply cannot be encoded: " + err.Error()
 		m, err = frame.NewMessage(&resp, struct{}{}, 0)
 	}
-	return m, list, err
+	return m, trailer, err
 }
 
 // headerSize is the length of a frame.ResponseHeader without its texts, and a little more.
 const headerSize = 64
 
-// write sends a message and the JSON that follows it. A short list shares the message's system call.
-func (s *callStream) write(message, list []byte) error {
-	if len(list) < writePart {
-		message, list = append(message, list...), nil
+// write sends a message and its trailer. A short trailer shares the message's system call.
+func (s *callStream) write(message, trailer []byte) error {
+	if len(trailer) < writePart {
+		message, trailer = append(message, trailer...), nil
 	}
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
-	for _, b := range [][]byte{message, list} {
+	for _, b := range [][]byte{message, trailer} {
 		for part := range slices.Chunk(b, writePart) {
 			_ = s.nc.SetWriteDeadline(time.Now().Add(writeTimeout)) // if this fails, the write fails, too
 			if _, err := s.nc.Write(part); err != nil {

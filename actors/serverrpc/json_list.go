@@ -10,6 +10,19 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
+// detachValue moves a large KV value from its entry to the trailer, and returns it. It returns nil if the reply must be sent as usual.
+func (c *call) detachValue() []byte {
+	reply, ok := c.reply.(*wire.IndexedDirEntries)
+	if !ok || len(reply.Entries) != 1 || !c.args.(wire.Read).Options().AcceptsValue {
+		return nil
+	}
+	if entry := *reply.Entries[0]; len(entry.Value) > memory.Free { // a copy, because the state owns the entry
+		reply.Trailer, entry.Value = entry.Value, nil
+		reply.Entries = wire.DirEntries{new(entry)}
+	}
+	return reply.Trailer
+}
+
 // listAsJSON returns the list in a call's reply as JSON, or nil if the reply must be sent as usual. answer may be nil; see encodedOnce.
 func (c *call) listAsJSON(ctx context.Context, answer *querycache.Answer) ([]byte, error) {
 	args, isRead := c.args.(wire.Read)
@@ -18,7 +31,7 @@ func (c *call) listAsJSON(ctx context.Context, answer *querycache.Answer) ([]byt
 		return nil, nil
 	}
 	health := args.Options().JSONHealthFilter
-	if forwarded := reply.Meta().JSON; forwarded != nil || health < wire.HealthFilterNone || health > wire.HealthFilterPassing {
+	if forwarded := reply.Meta().Trailer; forwarded != nil || health < wire.HealthFilterNone || health > wire.HealthFilterPassing {
 		return forwarded, nil
 	}
 	if answer != nil {

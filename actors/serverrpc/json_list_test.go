@@ -28,20 +28,20 @@ func TestListAsJSON(t *testing.T) {
 		}
 		for _, addr := range []string{leader.addr(), follower.addr()} {
 			plain, err := leader.list(t, addr, "", wire.QueryOptions{})
-			if err != nil || len(plain.Entries) != 1 || plain.JSON != nil {
-				t.Fatalf("without AcceptsJSON: %d entries, %d bytes of JSON, %v", len(plain.Entries), len(plain.JSON), err)
+			if err != nil || len(plain.Entries) != 1 || plain.Trailer != nil {
+				t.Fatalf("without AcceptsJSON: %d entries, %d bytes of JSON, %v", len(plain.Entries), len(plain.Trailer), err)
 			}
 			want, _ := json.Marshal(plain.Entries)
 			for _, index := range []uint64{0, 1, 1} { // blocking queries share the JSON
 				got, err := leader.list(t, addr, "", wire.QueryOptions{AcceptsJSON: true, MinQueryIndex: index})
-				if err != nil || got.Entries != nil || string(got.JSON) != string(want) || got.Index != plain.Index || !got.KnownLeader {
-					t.Errorf("%d bytes after index %d: %d entries, index %d, %.100s, %v", size, index, len(got.Entries), got.Index, got.JSON, err)
+				if err != nil || got.Entries != nil || string(got.Trailer) != string(want) || got.Index != plain.Index || !got.KnownLeader {
+					t.Errorf("%d bytes after index %d: %d entries, index %d, %.100s, %v", size, index, len(got.Entries), got.Index, got.Trailer, err)
 				}
 			}
 		}
 	}
-	if got, err := leader.list(t, leader.addr(), "missing", wire.QueryOptions{AcceptsJSON: true}); err != nil || got.JSON != nil {
-		t.Errorf("an empty list: %q, %v", got.JSON, err)
+	if got, err := leader.list(t, leader.addr(), "missing", wire.QueryOptions{AcceptsJSON: true}); err != nil || got.Trailer != nil {
+		t.Errorf("an empty list: %q, %v", got.Trailer, err)
 	}
 	if got, err := leader.list(t, leader.addr(), "", wire.QueryOptions{AcceptsJSON: true, JSONHealthFilter: 3}); err != nil || len(got.Entries) != 1 {
 		t.Errorf("an unknown health filter: %d entries, %v", len(got.Entries), err)
@@ -72,9 +72,10 @@ func TestListAsJSONNeedsMemory(t *testing.T) {
 	write(t, nc, encodeRequest(t, 1, "KVS.List", args))
 	args.MinQueryIndex = 1
 	write(t, nc, encodeRequest(t, 2, "KVS.List", args))
+	write(t, nc, encodeRequest(t, 3, "KVS.Get", &wire.KeyRequest{Datacenter: "dc1", Key: "k", QueryOptions: wire.QueryOptions{AcceptsValue: true}}))
 	in := newReader(nc)
-	for range 2 {
-		if resp := readAnswer(t, in, new(wire.IndexedDirEntries)); !errors.Is(wire.RemoteError(resp.Error), wire.ErrRetryElsewhere) || resp.JSONSize != 0 {
+	for range 3 {
+		if resp := readAnswer(t, in, new(wire.IndexedDirEntries)); !errors.Is(wire.RemoteError(resp.Error), wire.ErrRetryElsewhere) || resp.TrailerSize != 0 {
 			t.Fatalf("the server has no memory: %+v", resp)
 		}
 	}
@@ -87,5 +88,34 @@ func TestRawChecksTheLimit(t *testing.T) {
 	}
 	if _, err := in.Raw(5); !errors.Is(err, frame.ErrTooLarge) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// TestValueAsTrailer reads values from the leader and through a follower. The last read shows that the state still has its value.
+func TestValueAsTrailer(t *testing.T) {
+	t.Parallel()
+	leader, follower := startServer(t, nil), startServer(t, nil)
+	follower.becomeFollower(leader.addr())
+	for _, size := range []int{memory.Free, memory.Free + 1, 900_000} {
+		value := strings.Repeat("v", size)
+		if err := leader.put(t.Context(), leader.addr(), value); err != nil {
+			t.Fatal(err)
+		}
+		for _, addr := range []string{leader.addr(), follower.addr()} {
+			for _, opts := range []wire.QueryOptions{{AcceptsValue: true}, {AcceptsValue: true, MinQueryIndex: 1}, {MinQueryIndex: 1}, {}} {
+				var got wire.IndexedDirEntries
+				err := leader.pool.Call(t.Context(), addr, "KVS.Get", &wire.KeyRequest{Datacenter: "dc1", Key: "k", QueryOptions: opts}, &got)
+				if err != nil || len(got.Entries) != 1 || got.Entries[0].Key != "k" || got.Index == 0 {
+					t.Fatalf("%d bytes with %+v: %d entries, index %d, %v", size, opts, len(got.Entries), got.Index, err)
+				}
+				inEntry, inTrailer := value, ""
+				if opts.AcceptsValue && size > memory.Free {
+					inEntry, inTrailer = "", value
+				}
+				if string(got.Entries[0].Value) != inEntry || string(got.Trailer) != inTrailer {
+					t.Errorf("%d bytes with %+v: %d in the entry, %d in the trailer", size, opts, len(got.Entries[0].Value), len(got.Trailer))
+				}
+			}
+		}
 	}
 }

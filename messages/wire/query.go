@@ -66,10 +66,11 @@ type QueryOptions struct {
 	// has (QueryMeta.NotModified).
 	AllowNotModifiedResponse bool
 
-	// AcceptsJSON lets the server send a list as the HTTP API's JSON (QueryMeta.JSON). JSONHealthFilter selects the service instances
-	// in that JSON. Consul and earlier releases ignore both.
+	// AcceptsJSON lets the server send a list as the HTTP API's JSON (QueryMeta.Trailer). JSONHealthFilter selects the service instances
+	// in that JSON. AcceptsValue lets it send a large KV value as the trailer. Consul and earlier releases ignore all three.
 	AcceptsJSON      bool             `json:"-" codec:",omitempty"`
 	JSONHealthFilter HealthFilterType `json:"-" codec:",omitempty"`
+	AcceptsValue     bool             `json:"-" codec:",omitempty"`
 }
 
 // Options returns o. Every read embeds QueryOptions and so has this method.
@@ -146,8 +147,8 @@ type QueryMeta struct {
 	// ResultsFilteredByACLs reports that the token did not permit some of the
 	// results, which were removed.
 	ResultsFilteredByACLs bool
-	// JSON replaces the reply's list if a server has encoded it; see QueryOptions.AcceptsJSON. It is sent after the reply.
-	JSON []byte `codec:"-" json:"-"`
+	// Trailer is sent after the reply, and replaces its list (QueryOptions.AcceptsJSON) or its KV value (QueryOptions.AcceptsValue).
+	Trailer []byte `codec:"-" json:"-"`
 }
 
 // Meta returns m. Every reply embeds QueryMeta and so has this method.

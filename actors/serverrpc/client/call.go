@@ -156,9 +156,12 @@ func (s *stream) readAnswer(ctx context.Context, reply any) error {
 	if resp.Error != "" {
 		return RemoteError(resp.Error)
 	}
-	if list, ok := reply.(wire.Reply); ok && resp.JSONSize > 0 {
-		if err = s.in.Decode(body, list.Meta()); err == nil {
-			list.Meta().JSON, err = s.in.Raw(resp.JSONSize)
+	if list, ok := reply.(wire.Reply); ok && resp.TrailerSize > 0 {
+		if _, isKV := reply.(*wire.IndexedDirEntries); !isKV { // the body before a KV value also has its entry
+			reply = list.Meta()
+		}
+		if err = s.in.Decode(body, reply); err == nil {
+			list.Meta().Trailer, err = s.in.Raw(resp.TrailerSize)
 		}
 		return err
 	}

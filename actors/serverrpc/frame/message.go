@@ -20,9 +20,9 @@ type ResponseHeader struct {
 	ServiceMethod string
 	Seq           uint64
 	Error         string // why the call failed; empty: it succeeded
-	// JSONSize is the length of wire.QueryMeta.JSON, which follows as plain bytes. The body is then only the QueryMeta.
-	// Only a caller that accepts JSON gets any.
-	JSONSize int `codec:",omitempty"`
+	// TrailerSize is the length of wire.QueryMeta.Trailer, which follows the body as plain bytes. Before a list's JSON, the body is only
+	// the QueryMeta. Only a caller that has asked for a trailer gets one.
+	TrailerSize int `codec:",omitempty"`
 }
 
 // Encoded is a body that is encoded already, in parts.

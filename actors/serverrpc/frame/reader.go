@@ -7,6 +7,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/actor-consul/consul/actors/lib/request/memory"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -104,8 +105,8 @@ func (r *Reader) Body() ([]byte, error) {
 	return b, err
 }
 
-// Raw reads the size bytes that follow a body; see ResponseHeader.JSONSize. It calls Grow for all of them first. After an error the
-// stream cannot be used any more.
+// Raw reads the size bytes that follow a body into a memory.Buffer; see ResponseHeader.TrailerSize. It calls Grow for all of them
+// first. After an error the stream cannot be used any more.
 func (r *Reader) Raw(size int) ([]byte, error) {
 	if size > r.limits.Bytes {
 		return nil, fmt.Errorf("%w: the limit is %d bytes", ErrTooLarge, r.limits.Bytes)
@@ -115,7 +116,7 @@ func (r *Reader) Raw(size int) ([]byte, error) {
 			return nil, err
 		}
 	}
-	b := make([]byte, size)
+	b := memory.Buffer(size)
 	if _, err := io.ReadFull(r.r, b); err != nil {
 		return nil, err
 	}
