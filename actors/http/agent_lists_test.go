@@ -3,6 +3,7 @@ package http
 import (
 	"fmt"
 	"net/netip"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -65,6 +66,25 @@ func TestAgentListsReuseItems(t *testing.T) {
 	for path, each := range map[string]float64{"agent/services": 1, "agent/services?filter=ID==n1": 4, "agent/members": 5} {
 		if n := testing.AllocsPerRun(3, func() { call(a, "GET", "/v1/"+path, "") }); n > each*items {
 			t.Errorf("%s: %v allocations for %d items", path, n, items)
+		}
+	}
+}
+
+func TestSameEventComparesEveryField(t *testing.T) {
+	for i := range reflect.TypeFor[messages.UserEvent]().NumField() {
+		var e messages.UserEvent
+		switch f := reflect.ValueOf(&e).Elem().Field(i); {
+		case f.CanInt():
+			f.SetInt(1)
+		case f.CanUint():
+			f.SetUint(1)
+		case f.Kind() == reflect.String:
+			f.SetString("x")
+		default:
+			f.SetBytes([]byte{})
+		}
+		if sameEvent(e, messages.UserEvent{}) || !sameEvent(e, e) {
+			t.Errorf("field %d is not compared", i)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"bytes"
 	"encoding/binary"
 	"net/http"
 	"strconv"
@@ -71,7 +72,7 @@ func eventList(r *request) (*answer, error) {
 		shown, newest := &render.Joined[messages.UserEvent]{Brackets: "[]", Total: len(view.Events), Cache: &r.api.events}, ""
 		for _, e := range view.Events {
 			if (name == "" || e.Name == name) && visible.shows(acl.EventRead(e.Name)) {
-				shown.Add(e.ID, e)
+				shown.Add(e.ID, e, sameEvent)
 				newest = e.ID
 			}
 		}
@@ -91,6 +92,12 @@ func eventList(r *request) (*answer, error) {
 			return nil, r.Context().Err()
 		}
 	}
+}
+
+// sameEvent compares all fields, because the sender of an event chooses its ID. reflect.DeepEqual would double the cost of a list.
+func sameEvent(a, b messages.UserEvent) bool {
+	return a.ID == b.ID && a.Name == b.Name && bytes.Equal(a.Payload, b.Payload) && (a.Payload == nil) == (b.Payload == nil) &&
+		a.NodeFilter == b.NodeFilter && a.ServiceFilter == b.ServiceFilter && a.TagFilter == b.TagFilter && a.Version == b.Version && a.LTime == b.LTime
 }
 
 // eventIndex returns the index for a list of events: the two halves of the ID of the newest

@@ -3,6 +3,7 @@ package http
 import (
 	"cmp"
 	"net/http"
+	"reflect"
 
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
@@ -61,7 +62,7 @@ func agentMembers(r *request) (*answer, error) {
 	for _, m := range members {
 		if visible.shows(acl.NodeRead(m.Name)) && (all || m.Tags["segment"] == segment) {
 			if m := memberOf(m); filter.Match(m) {
-				shown.Add(m.Name, m)
+				shown.Add(m.Name, m, func(a, b member) bool { return reflect.DeepEqual(a, b) })
 			}
 		}
 	}

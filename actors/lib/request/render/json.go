@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	jsonv2 "encoding/json/v2"
-	"reflect"
 	"sync"
 	"sync/atomic"
 
@@ -112,8 +111,8 @@ func (j *Joined[V]) Get(id string, current func(V) bool, convert func() (V, erro
 }
 
 // Add appends a value, which must not be modified afterwards.
-func (j *Joined[V]) Add(id string, v V) {
-	item, _ := j.Get(id, func(cached V) bool { return reflect.DeepEqual(cached, v) }, func() (V, error) { return v, nil })
+func (j *Joined[V]) Add(id string, v V, equal func(a, b V) bool) {
+	item, _ := j.Get(id, func(cached V) bool { return equal(cached, v) }, func() (V, error) { return v, nil })
 	j.Items = append(j.Items, item)
 }
 

@@ -13,6 +13,8 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/memory"
 )
 
+func sameString(a, b string) bool { return a == b }
+
 func TestJoinedMatchesMarshal(t *testing.T) {
 	var elements, members Cache[string]
 	for _, object := range []map[string]string{
@@ -24,8 +26,8 @@ func TestJoinedMatchesMarshal(t *testing.T) {
 			array := []string{}
 			for _, id := range slices.Sorted(maps.Keys(object)) {
 				array = append(array, object[id])
-				inArray.Add(id, object[id])
-				inObject.Add(id, object[id])
+				inArray.Add(id, object[id], sameString)
+				inObject.Add(id, object[id], sameString)
 			}
 			for list, plain := range map[*Joined[string]]any{inArray: array, inObject: object} {
 				want, _ := json.Marshal(plain)
@@ -59,7 +61,7 @@ func TestCacheIsBounded(t *testing.T) {
 func TestJoinedStops(t *testing.T) {
 	list := &Joined[string]{Brackets: "[]", Total: 1, Cache: new(Cache[string])}
 	for range 1 << 10 {
-		list.Add("a", strings.Repeat("x", 4<<10))
+		list.Add("a", strings.Repeat("x", 4<<10), sameString)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
