@@ -20,9 +20,10 @@ var (
 	}.list()
 
 	catalogServices = query[wire.DCSpecificRequest, wire.IndexedServices]{
-		read: endpoint.ListServices, args: datacenterArgs, agentCache: true, cacheable: true, encodingName: encodedAs("services"),
-		show: func(_ *request, reply *wire.IndexedServices) (*answer, error) {
-			if reply.Services == nil {
+		read: endpoint.ListServices, args: datacenterArgs, agentCache: true, cacheable: true,
+		encodingName: func(r *request) string { return "services" + r.pageParam("only") },
+		show: func(r *request, reply *wire.IndexedServices) (*answer, error) {
+			if reply.Services == nil || r.pageParam("only") == "index" {
 				return jsonAnswer(wire.Services{}), nil
 			}
 			return jsonAnswer(reply.Services), nil

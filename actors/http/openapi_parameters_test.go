@@ -29,6 +29,7 @@ var computedParameters = map[string][]string{
 	"r.flag":                 nil,
 	"r.has":                  nil,
 	"r.param":                nil,
+	"r.pageParam":            nil,
 }
 
 // TestOpenAPIParameters finds the query parameters that each route's handlers read in the source code, and compares them with the document.

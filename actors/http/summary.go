@@ -3,6 +3,7 @@ package http
 import (
 	"net/http"
 
+	"github.com/actor-consul/consul/actors/http/ui"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
@@ -18,9 +19,9 @@ var (
 			case args.PeerName == wire.WildcardName:
 				args.Form, args.PeerName = wire.DumpImports, "" // without a peer, the reply has all imports
 			case r.flag("health"):
-				args.Form = wire.DumpHealth
+				args.Form, args.Brief = wire.DumpHealth, ui.FromPage(r.Context())
 			default:
-				args.Form = wire.DumpSummaries
+				args.Form, args.Brief = wire.DumpSummaries, ui.FromPage(r.Context())
 			}
 			return nil
 		},
@@ -31,6 +32,9 @@ var (
 					byPeer[n.Service.PeerName] = append(byPeer[n.Service.PeerName], n)
 				}
 				return jsonAnswer(byPeer), nil
+			}
+			if ui.FromPage(r.Context()) {
+				return jsonAnswer(servicehealth.ListBriefs(reply, r.flag("health"))), nil
 			}
 			return jsonAnswer(orEmpty(servicehealth.ListDump(reply, r.flag("health")))), nil
 		},
@@ -60,3 +64,11 @@ var uiOverview = query[wire.DCSpecificRequest, wire.CatalogSummary]{
 	plainErrors: true, read: endpoint.CatalogOverview, args: datacenterArgs, tenancy: refusePartition,
 	show: replyAsJSON[wire.CatalogSummary],
 }.handle
+
+// pageParam returns a parameter that only pages can set, and that is therefore not part of the API.
+func (r *request) pageParam(name string) string {
+	if !ui.FromPage(r.Context()) {
+		return ""
+	}
+	return r.param(name)
+}

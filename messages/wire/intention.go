@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -103,8 +104,10 @@ func IntentionsWhere(entries []ConfigEntry, wanted func(IntentionSource) bool) [
 		}
 	}
 	slices.SortStableFunc(list, func(a, b *Intention) int {
-		return cmp.Or(cmp.Compare(b.Precedence, a.Precedence), cmp.Compare(a.SourcePeer, b.SourcePeer),
-			cmp.Compare(a.SourceName, b.SourceName), cmp.Compare(a.DestinationName, b.DestinationName))
+		if order := cmp.Or(b.Precedence-a.Precedence, strings.Compare(a.SourcePeer, b.SourcePeer), strings.Compare(a.SourceName, b.SourceName)); order != 0 {
+			return order
+		}
+		return strings.Compare(a.DestinationName, b.DestinationName)
 	})
 	return list
 }

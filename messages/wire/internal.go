@@ -32,6 +32,7 @@ type ServiceDumpRequest struct {
 	Source         QuerySource
 	PeerName       string
 	Form           DumpForm `codec:",omitempty"`
+	Brief          bool     `codec:",omitempty"` // Briefs replaces Summaries in the reply
 	QueryOptions
 }
 
@@ -61,6 +62,7 @@ type IndexedNodesWithGateways struct {
 	Nodes         CheckServiceNodes
 	Gateways      []*GatewayService // the services behind all gateways
 	Summaries     []ListedHealth    `codec:",omitempty"` // see DumpForm
+	Briefs        []BriefService    `codec:",omitempty"`
 	QueryMeta
 }
 

@@ -2,7 +2,6 @@ package wire
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -49,13 +48,32 @@ type ListedHealth struct {
 	NodeChecks map[string]HealthChecks `json:",omitempty"`
 }
 
+// BriefService holds the fields of ListedHealth that pages and commands use, and omits the empty ones. The cost of JSON depends on the
+// number of fields.
+type BriefService struct {
+	Name                         string
+	Kind                         ServiceKind               `json:",omitempty"`
+	PeerName                     string                    `json:",omitempty"`
+	Tags, Nodes, ExternalSources []string                  `json:",omitempty"`
+	InstanceCount                int                       `json:",omitempty"`
+	Listed                       bool                      `json:",omitempty"`
+	Failing                      map[string][]HealthChecks `json:",omitempty"`
+	NodeChecks                   map[string]HealthChecks   `json:",omitempty"`
+}
+
+// Brief returns the service's brief form.
+func (s *ListedHealth) Brief() BriefService {
+	return BriefService{s.Name, s.Kind, s.PeerName, s.Tags, s.Nodes, s.ExternalSources, s.InstanceCount, s.Listed, s.Failing, s.NodeChecks}
+}
+
 // metaExternalSource is the key of the metadata that names the system that has registered a service.
 const metaExternalSource = "external-source"
 
 // summaries has the summary of each service by its name.
 type summaries struct {
 	byName  map[string]*ListedService
-	counted map[checkOfService]struct{}
+	list    []*ListedService            // in the order of the instances, which is often almost sorted
+	counted map[checkOfService]struct{} // the checks of nodes, which several instances can share
 }
 
 type checkOfService struct {
@@ -64,7 +82,7 @@ type checkOfService struct {
 }
 
 func summarize(instances CheckServiceNodes) *summaries {
-	all := &summaries{map[string]*ListedService{}, make(map[checkOfService]struct{}, len(instances))}
+	all := &summaries{byName: make(map[string]*ListedService, len(instances)/2), counted: map[checkOfService]struct{}{}}
 	for _, n := range instances {
 		s := all.of(n.Service.Service)
 		s.add(&n)
@@ -75,9 +93,11 @@ func summarize(instances CheckServiceNodes) *summaries {
 		destination, transparent := all.of(n.Service.Proxy.DestinationServiceName), n.Service.Proxy.Mode == "transparent"
 		destination.TransparentProxy = transparent && (destination.TransparentProxy || !destination.ConnectedWithProxy)
 		destination.ConnectedWithProxy = true
-		all.countChecks(destination, n.Checks)
+		if destination != s {
+			all.countChecks(destination, n.Checks)
+		}
 	}
-	for _, s := range all.byName {
+	for _, s := range all.list {
 		slices.Sort(s.Tags)
 		slices.Sort(s.Nodes)
 	}
@@ -89,16 +109,17 @@ func (all *summaries) of(name string) *ListedService {
 	s := all.byName[name]
 	if s == nil {
 		s = &ListedService{ServiceSummary: ServiceSummary{Name: name}}
-		all.byName[name] = s
+		all.byName[name], all.list = s, append(all.list, s)
 	}
 	return s
 }
 
 func (all *summaries) countChecks(s *ListedService, checks HealthChecks) {
 	for _, c := range checks {
-		before := len(all.counted)
-		if all.counted[checkOfService{s, c.Node, c.CheckID}] = struct{}{}; len(all.counted) == before {
-			continue
+		if before := len(all.counted); c.ServiceID == "" {
+			if all.counted[checkOfService{s, c.Node, c.CheckID}] = struct{}{}; len(all.counted) == before {
+				continue
+			}
 		}
 		switch c.Status {
 		case HealthPassing:
@@ -112,7 +133,8 @@ func (all *summaries) countChecks(s *ListedService, checks HealthChecks) {
 }
 
 func (all *summaries) sorted() []*ListedService {
-	return slices.SortedFunc(maps.Values(all.byName), func(a, b *ListedService) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all.list, func(a, b *ListedService) int { return strings.Compare(a.Name, b.Name) })
+	return all.list
 }
 
 // add adds an instance, without its checks.

@@ -67,6 +67,6 @@ func (r *pageRequest) passingIndex() (string, error) {
 	if err != nil || len(f.All) > 0 {
 		return "", err
 	}
-	err = r.read(new([]byte), "/v1/catalog/services", "")
+	err = r.read(new([]byte), "/v1/catalog/services", "", "only", "index")
 	return fmt.Sprint(r.reads[len(r.reads)-1].index), err
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"fmt"
 	"io"
 	"net/http"
@@ -115,7 +116,10 @@ func (r *pageRequest) call(ctx context.Context, method string, u *url.URL, body 
 		defer cancel()
 	}
 	got := &response{header: http.Header{}, status: http.StatusOK}
-	counted := &countedResponse{response: got, ctx: ctx}
+	counted := &countedResponse{response: got, ctx: ctx, weight: 1}
+	if u.Path == summariesPath && !u.Query().Has("peer") {
+		counted.weight = 2 // a wire.BriefService is short for the memory that its row takes
+	}
 	if method == http.MethodGet {
 		r.ask(ctx, counted, method, u, body)
 	} else {
@@ -175,7 +179,8 @@ func (r *response) decode(into any) error {
 		*raw = r.body.Bytes()
 		return nil
 	}
-	if err := json.Unmarshal(r.body.Bytes(), into); err != nil {
+	// Legacy errors need a separate pass that validates the input.
+	if err := jsonv2.Unmarshal(r.body.Bytes(), into, json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false)); err != nil {
 		return fmt.Errorf("cannot parse the API response: %w", err)
 	}
 	return nil

@@ -23,7 +23,7 @@ func (r *pageRequest) instancesWith(tags []string) instanceWords {
 	found := instanceWords{map[string][]string{}, map[string][]string{}}
 	words := strings.Fields(r.Param("filter"))
 	for _, word := range words[:min(maxInstanceWords, len(words))] {
-		var having []*wire.ServiceSummary
+		var having []wire.BriefService
 		if filter := instanceFilter(word, tags); filter == "" || r.glance(&having, summariesPath, "filter", filter) != nil {
 			continue // the word is searched in the names only
 		}

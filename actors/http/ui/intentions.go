@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net/http"
 	"slices"
+	"sync"
 
 	"github.com/actor-consul/consul/actors/lib/mesh"
 	"github.com/actor-consul/consul/messages/wire"
@@ -88,7 +89,7 @@ func intentions(r *pageRequest) (any, error) {
 	m, _ := r.mesh(false) // servers of Consul have no map; the list needs none
 	words := r.search()
 	found := m.intentionRows(all, func(i intentionRow) bool {
-		return words.matches(i.Source().String(), i.DestinationName, i.Description, intentionText(i.Intention), string(i.Access))
+		return len(words) == 0 || words.matches(i.Source().String(), i.DestinationName, i.Description, intentionText(i.Intention), string(i.Access))
 	})
 	slices.SortStableFunc(found, func(a, b intentionRow) int { return cmp.Compare(a.place(), b.place()) })
 	unused := slices.DeleteFunc(slices.Clone(found), func(i intentionRow) bool { return !i.Unused() })
@@ -122,10 +123,10 @@ func intentions(r *pageRequest) (any, error) {
 
 // intentionRows returns the intentions that are wanted.
 func (m *meshMap) intentionRows(all []*wire.Intention, wanted func(intentionRow) bool) (rows []intentionRow) {
-	open, closed := mesh.NewDecisions(all, m != nil && !m.DefaultAllow), mesh.NewDecisions(all, m == nil || !m.DefaultAllow)
+	open, closed := mesh.NewDecisions(all, m != nil && !m.DefaultAllow), sync.OnceValue(func() *mesh.Decisions { return mesh.NewDecisions(all, true) })
 	for _, i := range all {
 		row := intentionRow{i, m.use(i.Source(), i.DestinationName), open.Access(i.Source(), i.DestinationName)}
-		if m == nil && row.Access != closed.Access(i.Source(), i.DestinationName) { // without a map, the default policy is unknown
+		if m == nil && row.Access != closed().Access(i.Source(), i.DestinationName) { // without a map, the default policy is unknown
 			row.Access = mesh.AccessSome
 		}
 		if wanted(row) {
@@ -204,8 +205,8 @@ func (v *intentionsView) decide(r *pageRequest) error {
 
 // serviceNames returns the names of the services, as proposals for a field. Without them, the user types a name.
 func (r *pageRequest) serviceNames() (names []string) {
-	var all []*wire.ServiceSummary
-	if r.read(&all, "/v1/internal/ui/services", "") != nil {
+	var all []wire.BriefService
+	if r.read(&all, summariesPath, "") != nil {
 		return nil
 	}
 	for _, s := range all {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/actor-consul/consul/messages/telemetry"
 	"github.com/actor-consul/consul/messages/wire"
@@ -128,7 +129,7 @@ func (b graphBuilder) edge(from, to *mapNode) *mapEdge {
 }
 
 func compareNodes(a, b *mapNode) int {
-	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Where, b.Where), cmp.Compare(len(a.Members), len(b.Members)))
+	return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.Where, b.Where), cmp.Compare(len(a.Members), len(b.Members)))
 }
 
 func compareEdges(a, b *mapEdge) int {

@@ -40,14 +40,15 @@ func (unlimited) Reset() {}
 // countedResponse keeps a response only if there is memory for it.
 type countedResponse struct {
 	*response
-	ctx context.Context
-	err error // why the body is incomplete
+	ctx    context.Context
+	weight int   // how often each byte counts
+	err    error // why the body is incomplete
 }
 
 // Write implements http.ResponseWriter.
 func (r *countedResponse) Write(p []byte) (int, error) {
 	if r.err == nil {
-		r.err = memoryOf(r.ctx).Grow(r.ctx, len(p))
+		r.err = memoryOf(r.ctx).Grow(r.ctx, r.weight*len(p))
 	}
 	if r.err != nil {
 		return 0, r.err

@@ -87,7 +87,7 @@ func nodes(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	// The summaries change with the output of each check, the names of the services only with a registration.
-	if err := r.read(new([]byte), "/v1/catalog/services", ""); err != nil {
+	if err := r.read(new([]byte), "/v1/catalog/services", "", "only", "index"); err != nil {
 		return nil, err
 	}
 	var summaries servicehealth.Summaries
@@ -104,7 +104,7 @@ func nodes(r *pageRequest) (any, error) {
 	}
 	words, instances := r.search(), r.instancesWith(tags)
 	rows := slices.DeleteFunc(nodeRows(all, summaries, f), func(n *nodeRow) bool {
-		return !words.matches(slices.Concat(metaTexts(n.Meta), n.Services, instances.nodes[n.Node.Node], []string{n.Node.Node, n.Address, n.ID})...)
+		return len(words) > 0 && !words.matches(slices.Concat(metaTexts(n.Meta), n.Services, instances.nodes[n.Node.Node], []string{n.Node.Node, n.Address, n.ID})...)
 	})
 	problems, statusErr := r.nodeProblems()
 	members := r.membersByName()

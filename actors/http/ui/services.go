@@ -76,7 +76,7 @@ func services(r *pageRequest) (any, error) {
 		if row.PeerName != "" {
 			return !words.matches(slices.Concat([]string{row.Name, row.PeerName}, row.Tags, row.Nodes)...)
 		}
-		return !words.matches(slices.Concat([]string{row.Name}, row.Tags, row.Nodes, row.ExternalSources, meta.services[row.Name])...)
+		return len(words) > 0 && !words.matches(slices.Concat([]string{row.Name}, row.Tags, row.Nodes, row.ExternalSources, meta.services[row.Name])...)
 	})
 	rows, view.Tabs = byStatus(r, rows, serviceRow.Status)
 	view.Tabs = worded(view.Tabs)

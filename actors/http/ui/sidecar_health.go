@@ -40,6 +40,14 @@ const maxServiceReads = 8
 func (r *pageRequest) proxiesDownIn(m *wire.MeshMap) map[string]proxiesDown {
 	down := map[string]proxiesDown{}
 	critical := slices.DeleteFunc(slices.Clone(m.Services), func(s *wire.MeshService) bool { return !s.Proxied || s.Critical == 0 })
+	var suspects servicehealth.Summaries // the critical proxies, and the services behind them
+	if len(critical) > maxServiceReads && r.glance(&suspects, summariesPath, "filter", `Service.Kind == "connect-proxy" and Checks.Status == "critical"`) == nil {
+		behind := map[string]bool{}
+		for _, s := range suspects {
+			behind[identity.Fold(s.Name)] = true
+		}
+		critical = slices.DeleteFunc(critical, func(s *wire.MeshService) bool { return !behind[identity.Fold(s.Name)] })
+	}
 	if len(critical) <= maxServiceReads {
 		from := len(r.reads)
 		for _, s := range critical {

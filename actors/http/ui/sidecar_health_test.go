@@ -2,6 +2,7 @@ package ui
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -53,6 +54,21 @@ func TestDeadSidecar(t *testing.T) {
 			if strings.Contains(text, "2 of 2") || page != "nodes/elm" && strings.Contains(text, ">"+name+"</a>") {
 				t.Errorf("%s ignores the proxy %s, or lists it as a service:\n%s", page, name, text)
 			}
+		}
+	}
+}
+
+// TestMapReadsOnlyServicesWithDeadProxies has more critical services than a page reads by name, but only one with a dead proxy.
+func TestMapReadsOnlyServicesWithDeadProxies(t *testing.T) {
+	api := deadSidecar("envoy", "envoy-1")
+	m := api.answers["/v1/internal/ui/mesh"].(*wire.MeshMap)
+	for i := range maxServiceReads {
+		m.Services = append(m.Services, &wire.MeshService{Name: fmt.Sprint("other-", i), Instances: 2, Critical: 1, Proxied: true})
+	}
+	shows(t, get(handler(api), "/ui/dc1/mesh").Body.String(), "the map", "the proxy is down on 1 instance")
+	for _, r := range api.asked {
+		if r.URL.Path == summariesPath && r.FormValue("filter") == "" || strings.Contains(r.URL.Path, "other-") {
+			t.Errorf("the page reads %s", r.URL)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func tokens(r *pageRequest) (any, error) {
 	}
 	words := r.search()
 	found := slices.DeleteFunc(all, func(t tokenRow) bool {
-		return !words.matches(append(t.Sources(), t.Name(), t.Description, t.AccessorID, t.AuthMethod)...)
+		return len(words) > 0 && !words.matches(append(t.Sources(), t.Name(), t.Description, t.AccessorID, t.AuthMethod)...)
 	})
 	view := tokensView{}
 	if r.Secure() && len(words) == 0 && r.Param("all") == "" {
@@ -71,8 +71,8 @@ func (r *pageRequest) tokenRows() ([]tokenRow, error) {
 	for i, t := range all {
 		rows[i] = tokenRow{(*wire.ACLToken)(t)}
 	}
-	slices.SortStableFunc(rows, func(a, b tokenRow) int {
-		return cmp.Or(b.CreateTime.Compare(a.CreateTime), cmp.Compare(a.AccessorID, b.AccessorID))
+	slices.SortFunc(rows, func(a, b tokenRow) int {
+		return cmp.Or(b.CreateTime.Compare(a.CreateTime), strings.Compare(a.AccessorID, b.AccessorID))
 	})
 	return rows, nil
 }

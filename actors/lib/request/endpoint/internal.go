@@ -54,10 +54,12 @@ var ServiceDump = Read[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{"
 
 func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNodesWithGateways) error {
 	err := dumpInstances(env, args, reply)
-	switch args.Form {
-	case wire.DumpSummaries, wire.DumpHealth:
+	switch {
+	case args.Brief:
+		*reply = wire.IndexedNodesWithGateways{Briefs: servicehealth.ListBriefs(reply, args.Form == wire.DumpHealth), QueryMeta: reply.QueryMeta}
+	case args.Form == wire.DumpSummaries, args.Form == wire.DumpHealth:
 		*reply = wire.IndexedNodesWithGateways{Summaries: servicehealth.ListDump(reply, args.Form == wire.DumpHealth), QueryMeta: reply.QueryMeta}
-	case wire.DumpImports:
+	case args.Form == wire.DumpImports:
 		reply.Nodes, reply.Gateways = nil, nil
 	}
 	return err

@@ -5,6 +5,7 @@
 package render
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
@@ -30,7 +31,7 @@ func List(reply wire.Reply, health wire.HealthFilterType) any {
 	case *wire.IndexedNodeDump:
 		return nonEmpty(MapItems(slices.Concat(r.Dump, r.ImportedDump), NodeInfo))
 	case *wire.IndexedNodesWithGateways:
-		return nonEmpty(r.Summaries)
+		return cmp.Or(nonEmpty(r.Summaries), nonEmpty(r.Briefs))
 	case *wire.IndexedCoordinates:
 		return nonEmpty(r.Coordinates)
 	case *wire.IndexedDirEntries:

@@ -14,7 +14,7 @@ import (
 
 // Summary is a service in /v1/internal/ui/services?health, with access to the checks of its nodes.
 type Summary struct {
-	wire.ListedHealth
+	wire.BriefService
 
 	nodes map[string]wire.HealthChecks // the NodeChecks of all services
 }
@@ -24,7 +24,8 @@ type Summaries []*Summary
 
 // UnmarshalJSONFrom implements jsonv2.UnmarshalerFrom.
 func (all *Summaries) UnmarshalJSONFrom(in *jsontext.Decoder) error {
-	err := jsonv2.UnmarshalDecode(in, (*[]*Summary)(all), json.ReportErrorsWithLegacySemantics(false)) // saves a pass over the input
+	// The options save a pass over the input, and a second lookup of each field that Summary omits.
+	err := jsonv2.UnmarshalDecode(in, (*[]*Summary)(all), json.ReportErrorsWithLegacySemantics(false), jsonv2.MatchCaseInsensitiveNames(false))
 	if err != nil {
 		return err
 	}
@@ -60,10 +61,20 @@ func ListDump(dump *wire.IndexedNodesWithGateways, withHealth bool) (list []wire
 	return list
 }
 
+// ListBriefs is ListDump in the brief form.
+func ListBriefs(dump *wire.IndexedNodesWithGateways, withHealth bool) []wire.BriefService {
+	full := ListDump(dump, withHealth) // empty if a server has sent Briefs
+	list := append(make([]wire.BriefService, 0, len(dump.Briefs)+len(full)), dump.Briefs...)
+	for i := range full {
+		list = append(list, full[i].Brief())
+	}
+	return list
+}
+
 // Summarize returns the services of a datacenter's instances, sorted by name. It does not modify its arguments.
 func Summarize(instances wire.CheckServiceNodes, gateways []*wire.GatewayService) (all Summaries) {
 	for _, s := range listHealth(instances, gateways) {
-		all = append(all, &Summary{ListedHealth: s})
+		all = append(all, &Summary{BriefService: s.Brief()})
 	}
 	all.shareNodeChecks()
 	return all
