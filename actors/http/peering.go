@@ -46,7 +46,7 @@ func (r *request) peerings(name string) ([]wire.ExplainedPeering, *wire.QueryMet
 }
 
 func peeringList(r *request) (*answer, error) {
-	all, meta, err := r.peerings("")
+	all, meta, err := r.peerings(r.pageParam("name")) // /v1/peering/NAME cannot read a peer called "token" or "establish"
 	if err != nil {
 		return nil, err
 	}

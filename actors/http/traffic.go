@@ -36,8 +36,8 @@ func trafficArgs(r *request, args *trafficrpc.Query) error {
 	}
 	_, merges := r.trafficPrometheus()
 	args.Failing = r.flag("failing") && !merges // adding pairs from Prometheus requires the coverage and the healthy pairs
-	// A service's pages need the silent proxies of unrelated services only beside the time series.
-	args.Involved = ui.FromPage(r.Context()) && args.Service != "" && !args.Series && !merges
+	// A service's pages need to know only whether any unrelated proxy is silent.
+	args.Involved = ui.FromPage(r.Context()) && args.Service != "" && !merges
 	if r.has("window") {
 		window, err := time.ParseDuration(r.param("window"))
 		if err != nil || window <= 0 || window > trafficrpc.MaxWindow {

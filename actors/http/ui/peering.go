@@ -31,7 +31,7 @@ type export struct {
 
 // peering reads the peering named in the URL.
 func (r *pageRequest) peering() (*peering, error) {
-	all, err := r.peerings()
+	all, err := r.peerings("name", r.Part("name"))
 	if err != nil {
 		return nil, err
 	}

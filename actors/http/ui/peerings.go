@@ -57,9 +57,10 @@ func (p *peering) Heard() (last time.Time) {
 	return last
 }
 
-// peerings reads the peerings, worst first. The route does not support blocking queries, so the page polls.
-func (r *pageRequest) peerings() (all []*peering, err error) {
-	err = r.read(&all, "/v1/peerings", "", "explain", "")
+// peerings reads the peerings, worst first. The route does not support blocking queries, so the page polls. With the parameter "name",
+// the result may omit the other peerings.
+func (r *pageRequest) peerings(params ...string) (all []*peering, err error) {
+	err = r.read(&all, "/v1/peerings", "", append(params, "explain", "")...)
 	if r.reads[len(r.reads)-1].index = 0; r.every == 0 {
 		r.refresh(meshRefresh)
 	}

@@ -137,6 +137,16 @@ func TestDumpFormsAgreeWithAllInstances(t *testing.T) {
 					equal(t, "instances in the reply", len(got.Nodes)+len(got.ImportedNodes), 0)
 					equal(t, "QueryMeta", jsonOf(t, got.QueryMeta), jsonOf(t, all.QueryMeta))
 					equal(t, string(args.Form), jsonOf(t, servicehealth.ListDump(got, health)), jsonOf(t, servicehealth.ListDump(all, health)))
+					briefArgs := args
+					briefArgs.Brief = true
+					brief := dumpAtClient(t, env, briefArgs)
+					equal(t, "briefs and summaries in the reply", [2]int{len(brief.Briefs), len(brief.Summaries)}, [2]int{len(got.Summaries), 0})
+					equal(t, "QueryMeta of briefs", jsonOf(t, brief.QueryMeta), jsonOf(t, all.QueryMeta))
+					var want []wire.BriefService // what a page decodes from the full form
+					errorIs(t, json.Unmarshal([]byte(jsonOf(t, servicehealth.ListDump(all, health))), &want), "")
+					for _, reply := range []*wire.IndexedNodesWithGateways{brief, all} {
+						equal(t, "briefs", jsonOf(t, servicehealth.ListBriefs(reply, health)), jsonOf(t, append([]wire.BriefService{}, want...)))
+					}
 				}
 				if args.Form = wire.DumpImports; args.PeerName == "" {
 					all.Nodes, all.Gateways = nil, nil
@@ -190,6 +200,11 @@ func TestCoverageFollowsTheCatalog(t *testing.T) {
 			all := slices.Clone(want.Summary.Coverage) // each is silent, so the first one must remain
 			want.Summary.Coverage = slices.DeleteFunc(want.Summary.Coverage, func(c telemetry.Coverage) bool { return c.Service != "db" && c.Service != all[0].Service })
 			equal(t, "coverage of the involved services", jsonOf(t, involved.Summary), jsonOf(t, want.Summary))
+			var series trafficrpc.Response
+			kept.AddCoverage(env, noReports{}, &trafficrpc.Query{Service: "db", Involved: true, Series: true}, &series)
+			if equal(t, "filtered, with the series", series.ResultsFilteredByACLs, want.ResultsFilteredByACLs); rules == catalogRules[0] {
+				equal(t, "coverage with the series", jsonOf(t, series.Summary), jsonOf(t, want.Summary))
+			}
 		}
 	})
 }

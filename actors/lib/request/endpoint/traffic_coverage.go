@@ -94,7 +94,7 @@ func (c *ProxyCache) allReport(view *state.View, figures trafficrpc.Snapshot) fu
 
 // AddCoverage compares the proxies in the catalog with those that report. A reply for one service covers that service, the ends of its
 // pairs, and every service with a silent proxy, because such a proxy may be a caller that the pairs lack. With args.Involved, it has
-// only the first of these that the caller may read.
+// only the first of these that the caller may read, unless a caller with restricted access asks for the series.
 func (c *ProxyCache) AddCoverage(env *Env, figures trafficrpc.Snapshot, args *trafficrpc.Query, reply *trafficrpc.Response) {
 	service, list := args.Service, c.list(env.View)
 	involved := map[string]bool{identity.Fold(service): true}
@@ -105,7 +105,7 @@ func (c *ProxyCache) AddCoverage(env *Env, figures trafficrpc.Snapshot, args *tr
 	}
 	silent := func(p registeredProxy) bool { return !figures.Reports(p.key) }
 	services := list.services
-	if args.Involved {
+	if args.Involved && (!args.Series || env.readsCatalog()) { // the page with the series says whether ACLs hide any silent proxy
 		for _, s := range services { // one silent proxy shows that the pairs may lack a caller
 			if slices.ContainsFunc(s.proxies, silent) {
 				if involved[s.folded] = true; env.allows(acl.ServiceRead(s.name)) {
