@@ -14,7 +14,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
-	"github.com/actor-consul/consul/actors/lib/rules/healthtag"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -57,9 +56,6 @@ func (a Access) ApplyIntentionByName(ctx context.Context, args *wire.IntentionRe
 // checkPeerSources returns ErrIntentionPeer if the destination has a peer's source with the name of the local source, and the
 // leader cannot tell them apart. It probes the leader by deleting a source of an invalid peer, which changes nothing.
 func (a Access) checkPeerSources(ctx context.Context, args *wire.IntentionRequest) error {
-	if a.OtherDatacenter(args.Datacenter) == "" && isPrimaryWithoutConsul(a.cfg.LAN.Load()) {
-		return nil
-	}
 	i, onlyHere := args.Intention, false
 	found, err := a.hasPeerSource(ctx, i, args.Datacenter, false)
 	if !found && err == nil && a.OtherDatacenter(args.Datacenter) != "" { // it may be a secondary of this one, and behind
@@ -74,20 +70,6 @@ func (a Access) checkPeerSources(ctx context.Context, args *wire.IntentionReques
 		return fmt.Errorf("the leader could confuse %q with a peer's source of that name; write the service-intentions entry instead", i.SourceName)
 	}
 	return err
-}
-
-// isPrimaryWithoutConsul reports whether the servers' tags prove that a pool is the primary datacenter, and that no Consul server can
-// lead it. A long health tag displaces the tag that marks a secondary datacenter.
-func isPrimaryWithoutConsul(pool *messages.PoolView) (proven bool) {
-	for _, m := range pool.ServerCandidates() {
-		if s, ok := m.Server(); ok && s.Status != messages.MemberLeft {
-			if s.Consul || s.Primary != "" {
-				return false
-			}
-			proven = proven || s.Status == messages.MemberAlive && m.Tags[healthtag.Name] == ""
-		}
-	}
-	return proven
 }
 
 func (a Access) hasPeerSource(ctx context.Context, i *wire.Intention, datacenter string, stale bool) (bool, error) {
