@@ -244,6 +244,11 @@ func (s *sentEntry) CodecDecodeSelf(dec *codec.Decoder) {
 			panic(err) // the decoder returns it
 		}
 	}
+	if resolver, ok := s.ConfigEntry.(*api.ServiceResolverConfigEntry); ok {
+		if err := separateFailovers(raw, resolver); err != nil {
+			panic(err) // the decoder returns it
+		}
+	}
 	s.rules = encoderRules(s.ConfigEntry, all)
 	for _, field := range notNewer {
 		delete(all, field)
@@ -251,4 +256,19 @@ func (s *sentEntry) CodecDecodeSelf(dec *codec.Decoder) {
 	if newer := findNewer(all, reflect.TypeOf(s.ConfigEntry)); newer != nil {
 		s.ConfigEntry = &newerEntry{s.ConfigEntry, newer}
 	}
+}
+
+// separateFailovers decodes a resolver's failovers again. The library decodes all struct values of a map into one variable, so that
+// they share their lists, and the last overwrites the others. It allocates a pointer's value each time.
+func separateFailovers(raw []byte, resolver *api.ServiceResolverConfigEntry) error {
+	var separate struct {
+		Failover map[string]*api.ServiceResolverFailover
+	}
+	err := decode(raw, &separate)
+	for subset, failover := range separate.Failover {
+		if failover != nil {
+			resolver.Failover[subset] = *failover
+		}
+	}
+	return err
 }

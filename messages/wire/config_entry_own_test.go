@@ -1,11 +1,44 @@
 package wire
 
 import (
+	"bytes"
+	"math/rand/v2"
 	"reflect"
 	"testing"
 
 	"github.com/hashicorp/consul/api"
+	"github.com/hashicorp/go-msgpack/v2/codec"
 )
+
+// otherKinds are all kinds but intentions and the defaults of services and proxies.
+var otherKinds = []string{
+	api.APIGateway, api.ExportedServices, api.FileSystemCertificate, api.HTTPRoute, api.IngressGateway, api.InlineCertificate, api.JWTProvider,
+	api.MeshConfig, api.SamenessGroup, api.ServiceResolver, api.ServiceRouter, api.ServiceSplitter, api.TCPRoute, api.TerminatingGateway,
+}
+
+// TestEntriesSurviveDecoding decodes generated entries as this version encodes them, and with an unknown field, as Consul does.
+func TestEntriesSurviveDecoding(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, kind := range append([]string{IntentionKind, api.ServiceDefaults, api.ProxyDefaults}, otherKinds...) {
+		for range 100 {
+			own := sameEncoding(t, randomValue(r, reflect.TypeOf(blankEntry(kind)).Elem()))
+			var fields map[string]codec.Raw
+			if err := decode(own, &fields); err != nil {
+				t.Fatal(err)
+			}
+			fields["Unknown"] = sameEncoding(t, "")
+			for _, data := range [][]byte{own, sameEncoding(t, fields)} {
+				got := &sentEntry{ConfigEntry: blankEntry(kind)}
+				if err := decode(data, got); err != nil {
+					t.Fatalf("%s: %v", kind, err)
+				}
+				if again := sameEncoding(t, got.ConfigEntry); !bytes.Equal(again, own) {
+					t.Fatalf("%s: decoded\n%.2000q as\n%.2000q", kind, own, again)
+				}
+			}
+		}
+	}
+}
 
 // TestOwnEntryIsDecodedOnce compares this version's encoding of each kind with the same fields and an empty unknown one.
 func TestOwnEntryIsDecodedOnce(t *testing.T) {
@@ -14,10 +47,7 @@ func TestOwnEntryIsDecodedOnce(t *testing.T) {
 		&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Meta: map[string]string{}, EnvoyExtensions: []api.EnvoyExtension{{Arguments: map[string]any{"n": 1}}}},
 		&api.ProxyConfigEntry{Kind: api.ProxyDefaults, Config: map[string]any{"protocol": "http", "list": []any{1.5, "x"}}},
 	}
-	for _, kind := range []string{
-		api.APIGateway, api.ExportedServices, api.FileSystemCertificate, api.HTTPRoute, api.IngressGateway, api.InlineCertificate, api.JWTProvider,
-		api.MeshConfig, api.SamenessGroup, api.ServiceResolver, api.ServiceRouter, api.ServiceSplitter, api.TCPRoute, api.TerminatingGateway,
-	} {
+	for _, kind := range otherKinds {
 		entries = append(entries, blankEntry(kind))
 	}
 	for _, e := range entries {
