@@ -16,7 +16,7 @@ import (
 // reject invalid UTF-8. Note that encoding/json would replace it instead.
 func Decode(data []byte) ([]byte, error) {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
-	if replacement := []byte("\ufffd"); bytes.Contains(text, replacement) && !bytes.Contains(data, replacement) { // the decoder reports no damage
+	if converted := !bytes.HasSuffix(data, text); converted && bytes.Contains(text, []byte("\ufffd")) { // the decoder reports no damage
 		return nil, errors.New("the text is damaged UTF-16, or contains U+FFFD; save the file as UTF-8")
 	}
 	return text, err

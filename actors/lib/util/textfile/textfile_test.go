@@ -36,7 +36,11 @@ func TestRead(t *testing.T) {
 }
 
 func TestDamagedUTF16(t *testing.T) {
-	for name, data := range map[string]string{"odd_length": "\xff\xfea\x00b", "lone_surrogate": "\xff\xfe\x3d\xd8a\x00"} {
+	for name, data := range map[string]string{
+		"odd_length":           "\xff\xfea\x00b",
+		"lone_surrogate":       "\xff\xfe\x3d\xd8a\x00",
+		"bytes_of_replacement": "\xff\xfe\xef\xbf\xbd\x00b",
+	} {
 		if got, err := Decode([]byte(data)); err == nil {
 			t.Errorf("%s is decoded as %q", name, got)
 		}

@@ -98,6 +98,9 @@ func readImport(operand string) ([]byte, error) {
 
 // parseImport returns the keys of "consul kv export", whose JSON is a list, or those of plain JSON or YAML.
 func parseImport(data []byte) ([]*api.KVPair, error) {
+	if bytes.ContainsRune(data, 0) {
+		return nil, errors.New("the text contains a NUL byte; save the file as UTF-8")
+	}
 	if line, found := jsonComment(data); found {
 		return nil, fmt.Errorf("line %d: JSON does not allow comments; remove the comment, or use YAML with # comments", line)
 	}

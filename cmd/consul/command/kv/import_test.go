@@ -72,6 +72,7 @@ func TestParseImport(t *testing.T) {
 		"no_comma":         {"{\n\"a\":1\n\"b\":\"x\"}", "", "line 3: invalid JSON"},
 		"no_comma_list":    {`{"a": {"b": [1 true]}}`, "", "invalid JSON"},
 		"no_comma_late":    {"# x\n{\"a\": [1,], \"b\":null \"c\":2}", "", "invalid JSON"},
+		"unmarked_utf16":   {"{\x00}\x00", "", "save the file as UTF-8"},
 		"no_colon":         {`{"a", "b"}`, "", "invalid JSON"},
 		"no_quote":         {`{"a": b"}`, "", "invalid JSON"},
 		"last_comma":       {`{"a": 1,}`, "", "line 1: invalid JSON"},
