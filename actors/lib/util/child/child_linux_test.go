@@ -187,3 +187,20 @@ func TestSignalForTheParent(t *testing.T) {
 	start(t, Command{Args: shell("kill -HUP $PPID; sleep 600"), Forward: []os.Signal{syscall.SIGHUP}})
 	<-received
 }
+
+// The guard ends with the command's last process, which must not overtake a signal that the process has just sent.
+func TestLastSignalIsForwarded(t *testing.T) {
+	received := make(chan os.Signal, 1)
+	signal.Notify(received, syscall.SIGHUP)
+	defer signal.Stop(received)
+	for i := range tier.Size(50, 100) {
+		if _, err := Run(t.Context(), Command{Args: shell("kill -HUP $PPID"), Daemons: true, Forward: []os.Signal{syscall.SIGHUP}}); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case <-received:
+		case <-time.After(30 * time.Second):
+			t.Fatalf("the signal of run %d is lost", i)
+		}
+	}
+}

@@ -19,6 +19,10 @@ import (
 // guardName is a guard's whole command line. It does not contain "consul", so that `pkill -9 consul` leaves the guards to clean up.
 const guardName = "child-guard"
 
+// signalGrace lets a guard forward a signal that the command has sent just before its end. Go cannot wait for pending signals: another
+// thread may be in the middle of receiving one.
+const signalGrace = 250 * time.Millisecond
+
 // init turns the process into a guard. Unlike a call from main, that also works in tests and in programs that embed the agent, and it
 // skips the initialization of most other packages.
 func init() {
@@ -56,6 +60,9 @@ func guard(conn *os.File) {
 	}()
 	supervise(t, o.Limits, deadlines, func(exit Exit) { _ = reports.Encode(report{Exited: true, Exit: exit}) })
 	_ = reports.Encode(report{Gone: true})
+	if o.Limits.Daemons { // nobody waits for the guard of such a command, except at the parent's exit
+		<-time.After(signalGrace)
+	}
 }
 
 func receiveFiles(conn *os.File) (files [3]*os.File, err error) {
