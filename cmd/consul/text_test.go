@@ -26,7 +26,7 @@ func TestEncodings(t *testing.T) {
 		"kv_import_latin1":   {"kv import @FILE", "[{\"key\": \"\xfc\"}]", "", "line 1: invalid UTF-8"},
 		"kv_import_tree":     {"kv import @FILE", "{\"a\": \"\xfc\"}", "", "line 1: invalid UTF-8"},
 		"kv_import_yaml":     {"kv import @FILE", "a: Z\xfcrich", "", "save the file as UTF-8"},
-		"kv_import_no_mark":  {"kv import @FILE", utf16("a: b1")[2:], "", "control characters"},
+		"kv_import_no_mark":  {"kv import @FILE", utf16("a: b1")[2:], "", "save the file as UTF-8"},
 		"policy_mac":         {policy, "# ü\racl = \"read\"", `PUT /v1/acl/policy {"ID":"","Name":"p","Description":"","Rules":"# ü\nacl`, ""},
 		"policy_latin1":      {policy, "key \"\xfc\" { policy = \"deny\" }", "", "save the file as UTF-8"},
 		"policy_no_mark":     {policy, utf16(`acl = "read"`)[2:], "", "save the file as UTF-8"},
