@@ -46,6 +46,7 @@ func randomACLs(t *testing.T, r *rand.Rand) *state.View {
 	}
 	for _, token := range all {
 		token.Policies, token.Roles, token.ACLIdentities = links("p0", "p1", "p2"), links("r0", "r1"), identities()
+		token.CreateTime = time.Date(2000, 1, 1+r.IntN(2), 0, 0, 0, 0, time.UTC)
 	}
 	d.write(wire.ACLTokenSetRequestType, &wire.ACLTokenBatchSet{Tokens: all})
 	d.write(wire.ACLPolicyDeleteRequestType, &wire.ACLPolicyBatchDelete{PolicyIDs: someOf(r, someOf(r, "p0", "p1", "p2")...)})
@@ -116,6 +117,30 @@ func TestACLsConverge(t *testing.T) {
 				if f.converge(seed, next, allowed); f.secondary.writes.Load() != writes {
 					t.Fatalf("seed %d: replication keeps writing", seed)
 				}
+			}
+		})
+	}
+}
+
+// TestRecreatedTokenIsCopied changes nothing but the creation time. The anonymous token gets a new one when the primary is rebuilt.
+func TestRecreatedTokenIsCopied(t *testing.T) {
+	for _, accessor := range []string{"t", wire.ACLTokenAnonymousID} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, "s")
+			create := func() {
+				token := &wire.ACLToken{AccessorID: accessor, SecretID: "s1", CreateTime: time.Now()}
+				f.primary.write(wire.ACLTokenSetRequestType, &wire.ACLTokenBatchSet{Tokens: []*wire.ACLToken{token}})
+			}
+			create()
+			f.lead(1)
+			create()
+			f.settle()
+			if got, want := aclContent(f.secondary.View()), aclContent(f.primary.View()); got != want {
+				t.Errorf("the secondary has %s, want %s", got, want)
+			}
+			writes := f.secondary.writes.Load()
+			if f.lead(2); f.secondary.writes.Load() != writes {
+				t.Errorf("a new leader writes the unchanged token %s again", accessor)
 			}
 		})
 	}

@@ -52,7 +52,7 @@ func (s aclSet) sameRole(local, listed *wire.ACLRole) bool {
 func (s aclSet) sameToken(local, listed *wire.ACLToken) bool {
 	return local != nil && !local.Local && bytes.Equal(local.Hash, listed.Hash) && local.Description == listed.Description &&
 		(listed.SecretID == "" || listed.SecretID == local.SecretID) && local.AuthMethod == listed.AuthMethod &&
-		(local.CreateTime.Equal(listed.CreateTime) || isBuiltin(local.AccessorID)) && // it may have been deleted and created again
+		local.CreateTime.Equal(listed.CreateTime) && // it may have been deleted and created again
 		local.Expires() == listed.Expires() && (!local.Expires() || local.ExpirationTime.Equal(*listed.ExpirationTime)) &&
 		sameLinks(local.Policies, listed.Policies, s.policies) && sameLinks(local.Roles, listed.Roles, s.roles) &&
 		sameIdentities(&local.ACLIdentities, &listed.ACLIdentities)

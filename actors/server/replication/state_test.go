@@ -70,17 +70,3 @@ func TestLog(t *testing.T) {
 		}
 	}
 }
-
-func TestRecreatedTokenDiffers(t *testing.T) {
-	for id, wantSame := range map[string]bool{"c0000000-0000-4000-8000-000000000004": false, wire.ACLTokenAnonymousID: true} {
-		local := wire.ACLToken{AccessorID: id, CreateTime: time.Unix(1, 0)}
-		listed := local
-		if !(aclSet{}).sameToken(&local, &listed) {
-			t.Errorf("token %s differs from its copy", id)
-		}
-		listed.CreateTime = time.Unix(2, 0)
-		if got := (aclSet{}).sameToken(&local, &listed); got != wantSame {
-			t.Errorf("token %s with another creation time: sameToken = %t, want %t", id, got, wantSame)
-		}
-	}
-}
