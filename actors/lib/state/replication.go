@@ -6,8 +6,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// ConfigSandbox is a private copy of the config entries. Replication uses it to find an order of writes that the state accepts, before
-// it proposes any of them.
+// ConfigSandbox is a private copy of the config entries. Package entryplan uses it to find an order of writes that the state accepts.
 type ConfigSandbox struct{ store *Store }
 
 // ConfigSandbox copies the config entries, and the metadata that decides how they are validated.
@@ -24,11 +23,17 @@ func (q *Queries) ConfigSandbox() *ConfigSandbox {
 
 // InvalidChainsAmong is Queries.InvalidChains for another datacenter's config entries.
 func InvalidChainsAmong(entries []wire.ConfigEntry) (names string, err error) {
+	return ViewOfEntries(entries).InvalidChains(nil)
+}
+
+// ViewOfEntries returns a state that has only these config entries. It does not validate them.
+func ViewOfEntries(entries []wire.ConfigEntry) *View {
 	return scratchStore(func(tx *Tx) {
 		for _, e := range entries {
 			insert(tx.tx, tableConfigEntries, newConfigEntry(e))
 		}
-	}).View().InvalidChains(nil)
+		tx.insertMetadata(&wire.SystemMetadataEntry{Key: wire.MetadataIntentionFormat, Value: wire.IntentionsInConfigEntries})
+	}).View()
 }
 
 // scratchStore returns a private store with the rows that fill inserts.
@@ -40,6 +45,9 @@ func scratchStore(fill func(*Tx)) *Store {
 	})
 	return store
 }
+
+// View returns the copy as it is now.
+func (s *ConfigSandbox) View() *View { return s.store.View() }
 
 // Apply applies a request to the copy, and returns the error that the real state would return. It does not change the request.
 func (s *ConfigSandbox) Apply(r *wire.ConfigEntryRequest) error {

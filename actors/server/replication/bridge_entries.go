@@ -10,6 +10,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/request/watch"
+	"github.com/actor-consul/consul/actors/lib/state/entryplan"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -47,44 +48,44 @@ func (r *replicator) syncEntries(ctx context.Context, reply *wire.IndexedGeneric
 	_, stored := view.AllConfigEntries(nil)
 	consulVersions := r.LAN.Load().ConsulVersions()
 	kinds, withheld := replicatedKinds(consulVersions)
-	local, target := entriesOf(stored, kinds), entriesOf(reply.Entries, kinds)
+	local, target := entryplan.SetOf(stored, kinds), entryplan.SetOf(reply.Entries, kinds)
 	// The anonymous token is not told when something is hidden from it.
 	complete := !reply.ResultsFilteredByACLs && (!r.ACL || r.DefaultAllow || r.Tokens.Load().Has(messages.TokenForReplication))
 	var problems []error
 	if !complete {
-		target, problems = local.with(target), append(problems, errPartial)
+		target, problems = local.With(target), append(problems, errPartial)
 	} else if unknown, err := r.unknownToPrimary(ctx, kinds, local, target); err != nil {
 		return err
 	} else if len(unknown) > 0 {
-		target = target.with(entriesOf(stored, unknown))
+		target = target.With(entryplan.SetOf(stored, unknown))
 	}
-	if waiting := entriesOf(reply.Entries, withheld); len(waiting) > 0 {
+	if waiting := entryplan.SetOf(reply.Entries, withheld); len(waiting) > 0 {
 		problems = append(problems, fmt.Errorf("%s must wait until every server of this datacenter supports that kind; upgrade or remove the older Consul servers",
-			waiting.ordered()[0]))
+			waiting.Ordered()[0]))
 	}
-	plan := planEntries(view, local, target, len(consulVersions) > 0)
-	if complete && plan.err != nil { // in an incomplete list, a chain may be invalid only because an entry is hidden
+	plan := entryplan.New(view, local, target, entryplan.Options{WithConsul: len(consulVersions) > 0})
+	if complete && plan.Err != nil { // in an incomplete list, a chain may be invalid only because an entry is hidden
 		problems = append(problems, inconsistency(reply.Entries))
 	}
-	if err := b.protect(ctx, configEntries, reply.Index, &plan.losses); err != nil {
+	if err := b.protect(ctx, configEntries, reply.Index, lostEntries(local, plan.Reached)); err != nil {
 		return err
 	}
-	for _, request := range plan.writes {
+	for _, request := range plan.Writes {
 		if err := r.writeEntry(ctx, request); err != nil {
 			return fmt.Errorf("write %s/%s: %w", request.Entry.GetKind(), request.Entry.GetName(), err)
 		}
 	}
-	if complete && plan.err == nil {
+	if complete && plan.Err == nil {
 		b.synced(configEntries, reply.Index)
 	}
-	r.report(outcome{subject: configEntries, index: reply.Index, err: errors.Join(append(problems, plan.err)...)})
+	r.report(outcome{subject: configEntries, index: reply.Index, err: errors.Join(append(problems, plan.Err)...)})
 	return nil
 }
 
 // unknownToPrimary returns the kinds that have local entries, and that the primary datacenter's version does not know. Its list then
 // says nothing about these entries, so they stay.
-func (r *replicator) unknownToPrimary(ctx context.Context, kinds []string, local, target entrySet) (unknown []string, err error) {
-	for _, kind := range slices.DeleteFunc(slices.Clone(kinds), func(kind string) bool { return target.has(kind) || !local.has(kind) }) {
+func (r *replicator) unknownToPrimary(ctx context.Context, kinds []string, local, target entryplan.Set) (unknown []string, err error) {
+	for _, kind := range slices.DeleteFunc(slices.Clone(kinds), func(kind string) bool { return target.Has(kind) || !local.Has(kind) }) {
 		args := &wire.ConfigEntryQuery{Kind: kind, Datacenter: r.Primary, QueryOptions: wire.QueryOptions{AllowStale: true}}
 		switch err := r.Read(ctx, &endpoint.ConfigEntryList, args, new(wire.IndexedConfigEntries)); {
 		case err == nil:

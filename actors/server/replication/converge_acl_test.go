@@ -179,7 +179,7 @@ func TestSuspendedPolicyDeniesEverything(t *testing.T) {
 		t.Fatalf("the policy has the rules %v: %v", denying, denying.Unreadable)
 	}
 	authorizer := acl.Compile([]acl.NamedPolicy{{Name: "p", Policy: denying}}, acl.Options{DefaultAllow: true})
-	for _, right := range probes(managing.Rules) {
+	for _, right := range acl.Probes(managing.Rules) {
 		if authorizer.Allows(right) {
 			t.Errorf("it allows %s", right)
 		}

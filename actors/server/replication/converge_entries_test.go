@@ -15,10 +15,11 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/actors/lib/mesh"
 	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
+	"github.com/actor-consul/consul/actors/lib/mesh/configentry/configentrytest"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
+	"github.com/actor-consul/consul/actors/lib/state/entryplan"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -32,70 +33,13 @@ func someOf[T any](r *rand.Rand, choices ...T) []T {
 	return slices.DeleteFunc(slices.Clone(choices), func(T) bool { return r.IntN(2) == 0 })
 }
 
-var services = []string{"a", "b", "c"}
-
-// randomEntry returns an entry from a small space, so that entries often depend on each other.
-func randomEntry(r *rand.Rand) wire.ConfigEntry {
-	name, other, subset := oneOf(r, services...), oneOf(r, services...), oneOf(r, "", "", "v1", "v2")
-	protocol, mode := oneOf(r, "tcp", "http", "http", "grpc"), oneOf(r, "", api.MutualTLSModeStrict, api.MutualTLSModePermissive)
-	switch r.IntN(13) {
-	case 0, 1:
-		return &api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: name, Protocol: oneOf(r, protocol, protocol, ""), MutualTLSMode: mode}
-	case 2:
-		return &api.ProxyConfigEntry{Kind: api.ProxyDefaults, Name: api.ProxyConfigGlobal, Config: map[string]any{"protocol": protocol}, MutualTLSMode: mode}
-	case 3:
-		return &api.MeshConfigEntry{AllowEnablingPermissiveMutualTLS: r.IntN(3) > 0}
-	case 4:
-		to := &api.ServiceRouteDestination{Service: other, ServiceSubset: subset}
-		return &api.ServiceRouterConfigEntry{Kind: api.ServiceRouter, Name: name, Routes: []api.ServiceRoute{{Destination: to}}}
-	case 5:
-		return &api.ServiceSplitterConfigEntry{Kind: api.ServiceSplitter, Name: name, Splits: []api.ServiceSplit{{Weight: 100, Service: other, ServiceSubset: subset}}}
-	case 6, 7:
-		e := &api.ServiceResolverConfigEntry{Kind: api.ServiceResolver, Name: name, Subsets: map[string]api.ServiceResolverSubset{oneOf(r, "v1", "v2"): {OnlyPassing: true}}}
-		if choice := r.IntN(4); choice == 0 {
-			e.Redirect = &api.ServiceResolverRedirect{Service: other, ServiceSubset: subset}
-		} else if choice > 1 {
-			e.Failover = map[string]api.ServiceResolverFailover{"*": {Service: other, ServiceSubset: subset}}
-		}
-		return e
-	case 8:
-		listeners := []api.IngressListener{{Port: 80, Protocol: protocol, Services: []api.IngressService{{Name: name}}}}
-		return oneOf[wire.ConfigEntry](r, &api.IngressGatewayConfigEntry{Kind: api.IngressGateway, Name: oneOf(r, "g1", "g2"), Listeners: listeners},
-			&api.IngressGatewayConfigEntry{Kind: api.IngressGateway, Name: "g3", Listeners: listeners},
-			&api.TerminatingGatewayConfigEntry{Kind: api.TerminatingGateway, Name: "g1"})
-	case 9:
-		keys := &api.JSONWebKeySet{Remote: &api.RemoteJWKS{URI: "https://example.com/keys"}}
-		return &api.JWTProviderConfigEntry{Kind: api.JWTProvider, Name: oneOf(r, "p", "q"), Issuer: oneOf(r, "x", "y"), JSONWebKeySet: keys}
-	default:
-		return randomIntentions(r, oneOf(r, name, name, "*"))
-	}
-}
-
-func randomIntentions(r *rand.Rand, destination string) *wire.ServiceIntentions {
-	jwt := func() *api.IntentionJWTRequirement {
-		return oneOf(r, nil, nil, nil, &api.IntentionJWTRequirement{Providers: []*api.IntentionJWTProvider{{Name: oneOf(r, "p", "q")}}})
-	}
-	e, created := &wire.ServiceIntentions{Kind: api.ServiceIntentions, Name: destination, JWT: jwt()}, time.Unix(1, 0).UTC()
-	for _, name := range someOf(r, "a", "b", "*") {
-		s := &api.SourceIntention{Name: name, Action: oneOf(r, api.IntentionActionAllow, api.IntentionActionDeny)}
-		switch r.IntN(4) {
-		case 0:
-			s.Action, s.Permissions = "", []*api.IntentionPermission{{Action: api.IntentionActionAllow, HTTP: &api.IntentionHTTPPermission{PathExact: oneOf(r, "/1", "/2")}, JWT: jwt()}}
-		case 1, 2:
-			s.LegacyID, s.LegacyCreateTime, s.LegacyUpdateTime = name+destination+oneOf(r, "1", "2"), &created, &created
-		}
-		e.Sources = append(e.Sources, s)
-	}
-	return e
-}
-
 // randomEntries returns the state after random writes by clients. Every discovery chain in it is valid.
 func randomEntries(t *testing.T, r *rand.Rand) *state.View {
 	t.Helper()
 	d := newDatacenter(t)
 	valid := d.View()
 	for range 10 + r.IntN(80) {
-		request := &wire.ConfigEntryRequest{Op: oneOf(r, wire.ConfigEntryDelete, wire.ConfigEntryUpsert, wire.ConfigEntryUpsert, wire.ConfigEntryUpsert), Entry: randomEntry(r)}
+		request := &wire.ConfigEntryRequest{Op: oneOf(r, wire.ConfigEntryDelete, wire.ConfigEntryUpsert, wire.ConfigEntryUpsert, wire.ConfigEntryUpsert), Entry: configentrytest.Random(r)}
 		if configentry.Normalize(request.Entry); configentry.Check(request.Entry) != nil {
 			continue
 		}
@@ -111,28 +55,9 @@ func randomEntries(t *testing.T, r *rand.Rand) *state.View {
 	return valid
 }
 
-// allowedTraffic returns everything that the config entries allow, under either default policy.
 func allowedTraffic(view *state.View) map[string]bool {
 	_, all := view.AllConfigEntries(nil)
-	set, intentions, allowed := entriesOf(all, configentry.ReplicatedKinds), wire.Intentions(all), map[string]bool{}
-	accepts := func(jwt *api.IntentionJWTRequirement, issuer string) bool {
-		return jwt == nil || find[*api.JWTProviderConfigEntry](set, keyOf(api.JWTProvider, jwt.Providers[0].Name)).Issuer == issuer
-	}
-	for _, to := range append([]string{"other"}, services...) {
-		own := find[*api.ServiceConfigEntry](set, keyOf(api.ServiceDefaults, to))
-		allowed["plaintext to "+to] = isPermissive(set[keyOf(api.ServiceDefaults, to)]) || (own == nil || own.MutualTLSMode == "") && isPermissive(set[proxyDefaultsKey])
-		for _, from := range []string{"a", "b", "other"} {
-			by := mesh.Decide(intentions, wire.IntentionSource{Name: from}, to, true).By
-			for _, request := range [][3]string{{"/1", "x"}, {"/1", "y"}, {"/1", ""}, {"/2", "x"}, {"/2", "y"}, {"/2", ""}} {
-				path, issuer := request[0], request[1]
-				text := fmt.Sprintf("%s => %s %s with a JWT of %q", from, to, path, issuer)
-				allowed[text] = by != nil && accepts(by.JWT, issuer) && (by.Action == api.IntentionActionAllow ||
-					len(by.Permissions) > 0 && by.Permissions[0].HTTP.PathExact == path && accepts(by.Permissions[0].JWT, issuer))
-				allowed[text+" under default allow"] = by == nil || allowed[text]
-			}
-		}
-	}
-	return allowed
+	return configentrytest.AllowedTraffic(all)
 }
 
 // converge replaces the primary datacenter's state, as a disaster recovery does: no query wakes up, and indexes repeat. It checks after
@@ -193,8 +118,8 @@ func entriesConverge(t *testing.T, servers ...messages.Member) {
 			f.log.TakeAll()
 			f.converge(seed, next, allowedTraffic)
 			_, all := next.AllConfigEntries(nil)
-			for key, e := range f.entries().changesTo(entriesOf(all, configentry.ReplicatedKinds)) {
-				if !lacksOnlyWildcardID(f.entries()[key], e) {
+			for key, e := range f.entries().ChangesTo(entryplan.SetOf(all, configentry.ReplicatedKinds)) {
+				if e == nil || !lacksOnlyWildcardID(f.entries()[key], e) {
 					t.Fatalf("seed %d: %s differs\nbefore: %s\nprimary: %s\nlog: %v", seed, key, asJSON(slices.Collect(maps.Values(was))), asJSON(all), f.log.All())
 				}
 			}
@@ -218,12 +143,12 @@ func TestBrokenChain(t *testing.T) {
 		f.primary.entry(&api.ServiceRouterConfigEntry{Kind: api.ServiceRouter, Name: "web", Routes: []api.ServiceRoute{{Destination: &api.ServiceRouteDestination{Service: "api"}}}})
 		f.primary.entry(defaults("db", "grpc"))
 		f.primary.entry(&wire.ServiceIntentions{Kind: api.ServiceIntentions, Name: "db", Sources: []*api.SourceIntention{{Name: "*", Action: api.IntentionActionDeny}}})
-		missing := func() []entryKey {
+		missing := func() []entryplan.Key {
 			_, all := f.primary.View().AllConfigEntries(nil)
-			return f.entries().changesTo(entriesOf(all, configentry.ReplicatedKinds)).ordered()
+			return f.entries().ChangesTo(entryplan.SetOf(all, configentry.ReplicatedKinds)).Ordered()
 		}
 		f.lead(1)
-		if want := []entryKey{keyOf(api.ServiceSplitter, "api")}; !slices.Equal(missing(), want) {
+		if want := []entryplan.Key{entryplan.KeyOf(api.ServiceSplitter, "api")}; !slices.Equal(missing(), want) {
 			t.Errorf("the secondary lacks %v, want %v", missing(), want)
 		}
 		if log := fmt.Sprint(f.log.All()); !strings.Contains(log, "the primary datacenter has invalid routing for web;") {
@@ -236,18 +161,21 @@ func TestBrokenChain(t *testing.T) {
 	})
 }
 
-// lacksOnlyWildcardID recognizes the one difference that may remain: see withReachableIDs.
+// lacksOnlyWildcardID recognizes the one difference that may remain: see entryplan's withReachableIDs.
 func lacksOnlyWildcardID(have, want wire.ConfigEntry) bool {
-	source := indexSources(want)[anySource]
-	if source == nil || allowsAll(want.(*wire.ServiceIntentions), source) {
+	e, ok := wire.EntryContent(want).(*wire.ServiceIntentions)
+	if !ok {
 		return false
 	}
-	return sameEntry(have, edited(want, func(e *wire.ServiceIntentions) {
-		plain := *source
-		plain.LegacyID, plain.LegacyCreateTime, plain.LegacyUpdateTime = "", nil, nil
-		e.Sources = slices.Clone(e.Sources)
-		e.Sources[slices.Index(e.Sources, source)] = &plain
-	}))
+	at := slices.IndexFunc(e.Sources, func(s *api.SourceIntention) bool { return s.Name == wire.WildcardName })
+	if at < 0 || e.Sources[at].Action == api.IntentionActionAllow && e.JWT == nil {
+		return false
+	}
+	plain := *e.Sources[at]
+	plain.LegacyID, plain.LegacyCreateTime, plain.LegacyUpdateTime = "", nil, nil
+	e.Sources = slices.Clone(e.Sources)
+	e.Sources[at] = &plain
+	return entryplan.Same(have, e)
 }
 
 func asJSON(value any) string {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/actors/lib/mesh/configentry/configentrytest"
+	"github.com/actor-consul/consul/actors/lib/state/entryplan"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -47,7 +48,7 @@ func TestEveryKindIsReplicated(t *testing.T) {
 			} else if len(want) != 1 {
 				t.Fatalf("the primary has %d entries of the kind %s", len(want), kind)
 			}
-			if !slices.EqualFunc(got, want, sameEntry) {
+			if !slices.EqualFunc(got, want, entryplan.Same) {
 				t.Errorf("%s: the secondary has %s, want %s", kind, asJSON(got), asJSON(want))
 			}
 		}
@@ -58,18 +59,18 @@ func TestEveryKindIsReplicated(t *testing.T) {
 	})
 }
 
-var certificateKey = keyOf(api.FileSystemCertificate, "c")
+var certificateKey = entryplan.KeyOf(api.FileSystemCertificate, "c")
 
 // TestPrimaryLacksKind has a primary datacenter that runs Consul 1.16.
 func TestPrimaryLacksKind(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, "s")
-		f.unknownKind.Store(&certificateKey.kind)
-		f.secondary.entry(configentrytest.Example(t, certificateKey.kind, certificateKey.name))
+		f.unknownKind.Store(&certificateKey.Kind)
+		f.secondary.entry(configentrytest.Example(t, certificateKey.Kind, certificateKey.Name))
 		f.secondary.entry(configentrytest.Example(t, api.JWTProvider, "gone"))
 		f.primary.entry(defaults("web", "http"))
 		f.lead(1)
-		if e := f.entries(); len(e) != 2 || e[certificateKey] == nil || !e.has(api.ServiceDefaults) || f.log.FilterMessageSnippet("could not").Len() > 0 {
+		if e := f.entries(); len(e) != 2 || e[certificateKey] == nil || !e.Has(api.ServiceDefaults) || f.log.FilterMessageSnippet("could not").Len() > 0 {
 			t.Errorf("the secondary has %v, and its log has %v", e, f.log.All())
 		}
 	})
@@ -84,7 +85,7 @@ func TestLocalServerLacksKind(t *testing.T) {
 			f.lan.Publish(&messages.PoolView{Members: []messages.Member{{Name: "old", Addr: netip.MustParseAddr("127.0.0.1"), Status: status, Tags: tags}}})
 		}
 		consul(messages.MemberFailed)
-		f.primary.entry(configentrytest.Example(t, certificateKey.kind, certificateKey.name))
+		f.primary.entry(configentrytest.Example(t, certificateKey.Kind, certificateKey.Name))
 		f.lead(1)
 		f.primary.entry(defaults("web", "http"))
 		synctest.Wait() // there is no backoff

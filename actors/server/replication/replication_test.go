@@ -27,6 +27,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
+	"github.com/actor-consul/consul/actors/lib/state/entryplan"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -203,9 +204,9 @@ func (f *fixture) settle() {
 }
 
 // entries returns the config entries of the secondary datacenter.
-func (f *fixture) entries() entrySet {
+func (f *fixture) entries() entryplan.Set {
 	_, all := f.secondary.View().AllConfigEntries(nil)
-	return entriesOf(all, configentry.ReplicatedKinds)
+	return entryplan.SetOf(all, configentry.ReplicatedKinds)
 }
 
 func defaults(name, protocol string) *api.ServiceConfigEntry {
@@ -221,7 +222,7 @@ func TestConfigEntries(t *testing.T) {
 		}}) // needs the defaults of web
 		f.secondary.entry(defaults("old", "tcp"))
 		f.lead(1)
-		if e := f.entries(); len(e) != 2 || e[keyOf(api.ServiceDefaults, "web")] == nil || e[keyOf(api.IngressGateway, "a")] == nil {
+		if e := f.entries(); len(e) != 2 || e[entryplan.KeyOf(api.ServiceDefaults, "web")] == nil || e[entryplan.KeyOf(api.IngressGateway, "a")] == nil {
 			t.Errorf("after the start: %v", e)
 		}
 		if f.log.FilterMessageSnippet("does not have: service-defaults/old").Len() != 1 {
@@ -229,7 +230,7 @@ func TestConfigEntries(t *testing.T) {
 		}
 		f.primary.entry(&api.ServiceConfigEntry{Kind: api.ServiceDefaults, Name: "web", Protocol: "http", MaxInboundConnections: 7})
 		f.settle()
-		if e := find[*api.ServiceConfigEntry](f.entries(), keyOf(api.ServiceDefaults, "web")); e.MaxInboundConnections != 7 {
+		if e := f.entries()[entryplan.KeyOf(api.ServiceDefaults, "web")].(*api.ServiceConfigEntry); e.MaxInboundConnections != 7 {
 			t.Errorf("after a change: %+v", e)
 		}
 		writes := f.secondary.writes.Load()

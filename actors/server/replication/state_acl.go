@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/actor-consul/consul/actors/lib/request/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -59,17 +60,7 @@ func (s aclSet) sameToken(local, listed *wire.ACLToken) bool {
 }
 
 func sameLinks[T any](a, b []wire.ACLLink, existing map[string]*T) bool {
-	return slices.Equal(linked(a, existing), linked(b, existing))
-}
-
-// linked returns the objects that links lead to.
-func linked[T any](links []wire.ACLLink, existing map[string]*T) (found []*T) {
-	for _, l := range links {
-		if o := existing[l.ID]; o != nil {
-			found = append(found, o)
-		}
-	}
-	return found
+	return slices.Equal(aclresolver.Linked(a, existing), aclresolver.Linked(b, existing))
 }
 
 func sameIdentities(a, b *wire.ACLIdentities) bool {

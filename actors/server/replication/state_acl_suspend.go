@@ -1,8 +1,6 @@
 package replication
 
 import (
-	"crypto/sha256"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -42,13 +40,12 @@ type transition struct {
 
 // ruleChecker compares the permissions of tokens in one datacenter.
 type ruleChecker struct {
-	datacenter   string
-	defaultAllow bool
-	verdicts     map[[sha256.Size]byte]bool // many tokens have the same rules
+	datacenter string
+	comparer   *acl.Comparer
 }
 
 func newRuleChecker(datacenter string, defaultAllow bool) *ruleChecker {
-	return &ruleChecker{datacenter: datacenter, defaultAllow: defaultAllow, verdicts: map[[sha256.Size]byte]bool{}}
+	return &ruleChecker{datacenter: datacenter, comparer: acl.NewComparer(defaultAllow)}
 }
 
 // widens reports whether a token that changes from was to next would have a permission on the way that it has at neither end.
@@ -58,54 +55,11 @@ func (c *ruleChecker) widens(way transition, was, next *wire.ACLToken) bool {
 	}
 	first, last := c.rulesOf(was, way.from), c.rulesOf(next, way.to)
 	exceeds := func(t *wire.ACLToken) func(aclSet) bool {
-		return func(s aclSet) bool { return c.exceeds(c.rulesOf(t, s), first, last) }
+		return func(s aclSet) bool { return c.comparer.Exceeds(c.rulesOf(t, s), first, last) }
 	}
 	return slices.ContainsFunc(way.beforeTokens, exceeds(was)) || slices.ContainsFunc(way.afterTokens, exceeds(next))
 }
 
 func (c *ruleChecker) rulesOf(t *wire.ACLToken, s aclSet) []string {
-	all, identities := linked(t.Policies, s.policies), []*wire.ACLIdentities{&t.ACLIdentities}
-	for _, role := range linked(t.Roles, s.roles) {
-		all, identities = append(all, linked(role.Policies, s.policies)...), append(identities, &role.ACLIdentities)
-	}
-	return aclresolver.Rules(c.datacenter, all, identities)
-}
-
-// exceeds reports whether the mixed rules allow something that both the first and the last rules deny.
-func (c *ruleChecker) exceeds(mixed, first, last []string) bool {
-	if slices.Equal(mixed, first) || slices.Equal(mixed, last) {
-		return false
-	}
-	key := sha256.Sum256(fmt.Appendf(nil, "%q%q%q", mixed, first, last))
-	verdict, known := c.verdicts[key]
-	if !known {
-		rules := acl.ParseStored(suspendedPolicy().Rules).Rules // one rule for each resource
-		compile := func(texts []string) *acl.Authorizer {
-			parsed := make([]acl.NamedPolicy, len(texts))
-			for i, text := range texts {
-				parsed[i] = acl.NamedPolicy{Name: "policy", Policy: acl.ParseStored(text)}
-				rules = append(rules, parsed[i].Policy.Rules...)
-			}
-			return acl.Compile(parsed, acl.Options{DefaultAllow: c.defaultAllow})
-		}
-		between, before, after := compile(mixed), compile(first), compile(last)
-		verdict = slices.ContainsFunc(probes(rules), func(r acl.Right) bool { return between.Allows(r) && !before.Allows(r) && !after.Allows(r) })
-		c.verdicts[key] = verdict
-	}
-	return verdict
-}
-
-// probes returns one permission for each set of names that the rules can tell apart: a rule's own name, and a longer one below it.
-func probes(rules []acl.Rule) (all []acl.Right) {
-	for _, rule := range rules {
-		for _, name := range []string{rule.Name, rule.Name + "\x00"} {
-			for _, access := range []acl.Access{acl.Read, acl.List, acl.Write} {
-				all = append(all, acl.Right{Resource: rule.Resource, Access: access, Name: name})
-				if rule.Resource == acl.ServiceResource {
-					all = append(all, acl.Right{Resource: acl.IntentionResource, Access: access, Name: name})
-				}
-			}
-		}
-	}
-	return all
+	return aclresolver.TokenRules(c.datacenter, t, s.policies, s.roles)
 }

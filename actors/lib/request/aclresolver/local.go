@@ -113,13 +113,27 @@ func (r *Resolver) compile(policies []*wire.ACLPolicy, identities []*wire.ACLIde
 	return r.compileAll(r.rulesInEffect(policies, identities), r.cfg.Options)
 }
 
-// Rules returns the rules that policies and identities put into effect in a datacenter.
-func Rules(datacenter string, policies []*wire.ACLPolicy, identities []*wire.ACLIdentities) (rules []string) {
+// TokenRules returns the rules that a token has in a datacenter, given the policies and roles by their IDs.
+func TokenRules(datacenter string, t *wire.ACLToken, policies map[string]*wire.ACLPolicy, roles map[string]*wire.ACLRole) (rules []string) {
+	all, identities := Linked(t.Policies, policies), []*wire.ACLIdentities{&t.ACLIdentities}
+	for _, role := range Linked(t.Roles, roles) {
+		all, identities = append(all, Linked(role.Policies, policies)...), append(identities, &role.ACLIdentities)
+	}
 	r := Resolver{cfg: Config{Datacenter: datacenter}}
-	for _, p := range r.rulesInEffect(policies, identities) {
+	for _, p := range r.rulesInEffect(all, identities) {
 		rules = append(rules, p.rules)
 	}
 	return rules
+}
+
+// Linked returns the objects that links lead to.
+func Linked[T any](links []wire.ACLLink, existing map[string]*T) (found []*T) {
+	for _, l := range links {
+		if o := existing[l.ID]; o != nil {
+			found = append(found, o)
+		}
+	}
+	return found
 }
 
 func (r *Resolver) rulesInEffect(policies []*wire.ACLPolicy, identities []*wire.ACLIdentities) (all []named) {

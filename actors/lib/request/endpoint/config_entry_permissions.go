@@ -6,8 +6,8 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// entryPermission returns the permission for an access to the config entry with this name, which the resource guards.
-func entryPermission(resource configentry.Resource, access acl.Access, name string) acl.Right {
+// EntryPermission returns the permission for an access to the config entry with this name, which the resource guards.
+func EntryPermission(resource configentry.Resource, access acl.Access, name string) acl.Right {
 	if resource != configentry.Service && resource != configentry.Intention {
 		name = ""
 	}
@@ -16,7 +16,7 @@ func entryPermission(resource configentry.Resource, access acl.Access, name stri
 
 func canReadEntry(a acl.Rights, e wire.ConfigEntry) bool {
 	k, err := configentry.Lookup(e.GetKind())
-	return err == nil && (k.ProxiesRead && a.Allows(acl.ServiceWriteAny) || a.Allows(entryPermission(k.Read, acl.Read, e.GetName())))
+	return err == nil && (k.ProxiesRead && a.Allows(acl.ServiceWriteAny) || a.Allows(EntryPermission(k.Read, acl.Read, e.GetName())))
 }
 
 // authorizeEntryRead returns an error unless the caller may read the entry.
@@ -25,7 +25,7 @@ func authorizeEntryRead(env *Env, e wire.ConfigEntry) error {
 	if err != nil || canReadEntry(env.rights(), e) {
 		return err // Env.resolved rejects a token that does not exist
 	}
-	return env.may(entryPermission(k.Read, acl.Read, e.GetName()))
+	return env.may(EntryPermission(k.Read, acl.Read, e.GetName()))
 }
 
 // authorizeEntryWrite returns an error unless the caller may write the entry, and read the services that it sends traffic to.
@@ -34,7 +34,7 @@ func authorizeEntryWrite(env *Env, e wire.ConfigEntry) error {
 	if err != nil {
 		return err
 	}
-	needed := []acl.Right{entryPermission(k.Write, acl.Write, e.GetName())}
+	needed := []acl.Right{EntryPermission(k.Write, acl.Write, e.GetName())}
 	for _, name := range configentry.Targets(e) {
 		needed = append(needed, acl.ServiceRead(name))
 	}

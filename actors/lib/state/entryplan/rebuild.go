@@ -1,4 +1,4 @@
-package replication
+package entryplan
 
 import (
 	"cmp"
@@ -13,7 +13,7 @@ import (
 )
 
 // Entries can block each other in every order. Two services that fail over to each other cannot change their protocol one at a time, for
-// example. The primary datacenter got there through writes that replication never saw, so the planner takes the affected routing apart
+// example. The target was reached through other writes, so the planner takes the affected routing apart
 // and builds it again.
 
 // scope holds the services whose routing is rebuilt, in lower case.
@@ -21,19 +21,19 @@ type scope map[string]bool
 
 // grow adds the services of blocked changes, and all services that share a discovery chain with them in the local or the target entries.
 // It reports whether the scope has grown.
-func (s scope) grow(blocked, local, target entrySet) bool {
+func (s scope) grow(blocked, local, target Set) bool {
 	neighbors := map[string][]string{}
 	var seeds, everything []string
-	for _, set := range []entrySet{local, target} {
+	for _, set := range []Set{local, target} {
 		for key, e := range set {
 			_, isBlocked := blocked[key]
-			names := append(relatedServices(e), key.name)
+			names := append(relatedServices(e), key.Name)
 			if everything = append(everything, names...); isBlocked {
 				seeds = append(seeds, names...)
 			}
-			if slices.Contains(configentry.RoutingKinds, key.kind) {
+			if slices.Contains(configentry.RoutingKinds, key.Kind) {
 				for _, name := range names {
-					neighbors[key.name], neighbors[name] = append(neighbors[key.name], name), append(neighbors[name], key.name)
+					neighbors[key.Name], neighbors[name] = append(neighbors[key.Name], name), append(neighbors[name], key.Name)
 				}
 			}
 		}
@@ -60,38 +60,38 @@ func relatedServices(e wire.ConfigEntry) (names []string) {
 }
 
 // covers reports whether an entry is part of the routing that is rebuilt.
-func (s scope) covers(key entryKey, e wire.ConfigEntry) bool {
-	if key.kind == api.IngressGateway && e != nil {
+func (s scope) covers(key Key, e wire.ConfigEntry) bool {
+	if key.Kind == api.IngressGateway && e != nil {
 		return slices.ContainsFunc(relatedServices(e), func(name string) bool { return s[name] })
 	}
-	return s[key.name] && slices.Contains(configentry.RoutingKinds, key.kind)
+	return s[key.Name] && slices.Contains(configentry.RoutingKinds, key.Kind)
 }
 
 // rebuild removes every link between the services of a scope, writes all other entries of the target, and restores the ingress gateways.
 // The routers, splitters and resolvers can then be written in some order.
-func (p *planner) rebuild(target entrySet, s scope) {
-	unlinked, gateways := entrySet{}, entrySet{}
-	for key, e := range p.current.with(target) {
+func (p *planner) rebuild(target Set, s scope) {
+	unlinked, gateways := Set{}, Set{}
+	for key, e := range p.current.With(target) {
 		switch {
 		case !s.covers(key, e) && !s.covers(key, p.current[key]):
-		case key.kind == api.ServiceResolver:
+		case key.Kind == api.ServiceResolver:
 			unlinked[key] = subsetsOnly(p.current[key], target[key])
-		case key.kind == api.IngressGateway && target[key] != nil:
+		case key.Kind == api.IngressGateway && target[key] != nil:
 			unlinked[key], gateways[key] = nil, target[key]
 		default:
 			unlinked[key] = nil
 		}
 	}
 	p.apply(unlinked)
-	p.reach(target.with(unlinked))
-	for _, key := range gateways.ordered() {
+	p.reach(target.With(unlinked))
+	for _, key := range gateways.Ordered() {
 		// A TCP listener may lead to a service that became HTTP later, but it cannot be written while the service is HTTP.
 		if !p.write(key, gateways[key]) {
 			p.apply(p.listenerProtocols(find[*api.IngressGatewayConfigEntry](gateways, key), s))
 			p.write(key, gateways[key])
 		}
 	}
-	p.reach(target.with(unlinked).with(gateways))
+	p.reach(target.With(unlinked).With(gateways))
 }
 
 // subsetsOnly returns a resolver that leads to no other service, with the subsets of both versions. Either version may be nil.
@@ -107,12 +107,12 @@ func subsetsOnly(was, next wire.ConfigEntry) wire.ConfigEntry {
 }
 
 // listenerProtocols returns service-defaults that give the services of a scope the protocols of their listeners.
-func (p *planner) listenerProtocols(gateway *api.IngressGatewayConfigEntry, s scope) entrySet {
-	changes := entrySet{}
+func (p *planner) listenerProtocols(gateway *api.IngressGatewayConfigEntry, s scope) Set {
+	changes := Set{}
 	for _, listener := range gateway.Listeners {
 		for _, service := range listener.Services {
-			if key := keyOf(api.ServiceDefaults, service.Name); s[key.name] && key.name != wire.WildcardName {
-				defaults := cmp.Or[wire.ConfigEntry](p.current[key], &api.ServiceConfigEntry{Kind: key.kind, Name: service.Name})
+			if key := KeyOf(api.ServiceDefaults, service.Name); s[key.Name] && key.Name != wire.WildcardName {
+				defaults := cmp.Or[wire.ConfigEntry](p.current[key], &api.ServiceConfigEntry{Kind: key.Kind, Name: service.Name})
 				changes[key] = edited(defaults, func(e *api.ServiceConfigEntry) { e.Protocol = cmp.Or(listener.Protocol, "tcp") })
 			}
 		}

@@ -1,4 +1,4 @@
-package replication
+package entryplan
 
 import (
 	"cmp"
@@ -14,34 +14,34 @@ import (
 // version of an entry that stays in place while the other entries change.
 
 var (
-	wildcardKey      = keyOf(api.ServiceIntentions, wire.WildcardName)
-	proxyDefaultsKey = keyOf(api.ProxyDefaults, api.ProxyConfigGlobal)
-	meshKey          = keyOf(api.MeshConfig, api.MeshConfigMesh)
+	wildcardKey      = KeyOf(api.ServiceIntentions, wire.WildcardName)
+	proxyDefaultsKey = KeyOf(api.ProxyDefaults, api.ProxyConfigGlobal)
+	meshKey          = KeyOf(api.MeshConfig, api.MeshConfigMesh)
 )
 
 // holds are sets of changes.
 type holds struct {
-	first      entrySet // written before any other change
-	intentions entrySet // kept until the JWT providers and protocols are final
-	defaults   entrySet // kept until the entries that override them are final
+	first      Set // written before any other change
+	intentions Set // kept until the JWT providers and protocols are final
+	defaults   Set // kept until the entries that override them are final
 }
 
-func (h holds) holds(key entryKey) bool {
+func (h holds) holds(key Key) bool {
 	_, held := h.defaults[key]
 	return held
 }
 
 // holdsFor returns the holds for the way from the local entries to the target. The protocols of the services in rebuilt may change
 // several times on that way.
-func holdsFor(local, target entrySet, rebuilt scope) holds {
-	h, changes := holds{entrySet{}, entrySet{}, entrySet{}}, local.changesTo(target)
+func holdsFor(local, target Set, rebuilt scope) holds {
+	h, changes := holds{Set{}, Set{}, Set{}}, local.ChangesTo(target)
 	providerChanges, destinationChanges := false, false
 	for key, e := range changes {
-		providerChanges = providerChanges || key.kind == api.JWTProvider && e != nil && local[key] != nil
-		destinationChanges = destinationChanges || key.kind == api.ServiceIntentions && key != wildcardKey
+		providerChanges = providerChanges || key.Kind == api.JWTProvider && e != nil && local[key] != nil
+		destinationChanges = destinationChanges || key.Kind == api.ServiceIntentions && key != wildcardKey
 	}
-	for key := range local.with(target) {
-		if key.kind != api.ServiceIntentions {
+	for key := range local.With(target) {
+		if key.Kind != api.ServiceIntentions {
 			continue
 		}
 		was, next := find[*wire.ServiceIntentions](local, key), find[*wire.ServiceIntentions](target, key)
@@ -51,14 +51,14 @@ func holdsFor(local, target entrySet, rebuilt scope) holds {
 		case key == wildcardKey && destinationChanges && (changed || newIssuer):
 			h.defaults[key] = strictest(closed(local[key]), closed(target[key]))
 			h.first[key] = h.defaults[key]
-		case changed && newIssuer, rebuilt[key.name] && (isL7(was) || isL7(next)):
+		case changed && newIssuer, rebuilt[key.Name] && (isL7(was) || isL7(next)):
 			h.intentions[key] = closed(local[key])
 			h.first[key] = h.intentions[key]
 		}
 	}
 	strict := func(e *api.ProxyConfigEntry) { e.MutualTLSMode = api.MutualTLSModeStrict }
 	switch was, next := local[proxyDefaultsKey], target[proxyDefaultsKey]; {
-	case !changes.has(api.ServiceDefaults) || isPermissive(was) == isPermissive(next):
+	case !changes.Has(api.ServiceDefaults) || isPermissive(was) == isPermissive(next):
 	case isPermissive(was):
 		h.first[proxyDefaultsKey] = edited(was, strict)
 	default:
@@ -183,9 +183,9 @@ func idChanges(was, next *api.SourceIntention) bool {
 }
 
 // withReachableIDs returns the target without the IDs that cannot be set safely. Nothing can stand in for a missing "*" source, so one
-// that restricts access is replicated without its new ID.
-func withReachableIDs(local, target entrySet) entrySet {
-	changes := entrySet{}
+// that restricts access is written without its new ID.
+func withReachableIDs(local, target Set) Set {
+	changes := Set{}
 	for key, entry := range target {
 		e := find[*wire.ServiceIntentions](target, key)
 		if e == nil {
@@ -200,7 +200,7 @@ func withReachableIDs(local, target entrySet) entrySet {
 		sources[at] = &plain
 		changes[key] = withSources(entry, sources)
 	}
-	return target.with(changes)
+	return target.With(changes)
 }
 
 // releaseIDs returns the versions to write between was and next, so that sources can get new IDs. A nil version is a deletion.
