@@ -39,7 +39,7 @@ var (
 	// notListing matches the commands that change something, run until they are stopped, or need more than an agent.
 	notListing = anyOf(
 		`.* (create|delete|update|clone|write|put|import|revoke|remove|rotate|set|init|register|deregister)\b`,
-		`(agent|debug|event|exec|force-leave|join|keygen|leave|lock|login|logout|monitor|reload|rtt|validate|version|watch|services export)$`,
+		`(agent|apply|debug|diff|event|exec|export|force-leave|join|keygen|leave|lock|login|logout|monitor|reload|rtt|validate|version|watch|services export)$`,
 		`acl bootstrap`, `actors (restart|trace)`, `connect (envoy|expose|proxy|redirect-traffic)$`, `operator (migrate|ok-to-stop|raft recover|raft transfer-leader)`,
 		`peering (establish|generate-token)`, `snapshot `, `troubleshoot `,
 	)

@@ -17,6 +17,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/command/acl"
 	"github.com/actor-consul/consul/cmd/consul/command/agent"
+	"github.com/actor-consul/consul/cmd/consul/command/apply"
 	"github.com/actor-consul/consul/cmd/consul/command/automation"
 	"github.com/actor-consul/consul/cmd/consul/command/catalog"
 	"github.com/actor-consul/consul/cmd/consul/command/cluster"
@@ -36,6 +37,7 @@ import (
 var commands = cli.Merge(
 	acl.Commands,
 	agent.Commands,
+	apply.Commands,
 	automation.Commands,
 	catalog.Commands,
 	cluster.Commands,

@@ -8,7 +8,7 @@ import (
 )
 
 // listing contains the commands and groups that read long lists, and exit soon.
-var listing = []string{"acl", "catalog", "config", "health", "intention", "kv", "status"}
+var listing = []string{"acl", "catalog", "config", "diff", "export", "health", "intention", "kv", "status"}
 
 // DelayGC delays a listing command's next garbage collection until the heap has about 64 MiB. Such a command keeps most of its memory
 // until it exits, so earlier collections take a third of its CPU time and free little. GOGC overrides this.

@@ -20,7 +20,7 @@ import (
 // Options selects the rules that each write must pass.
 type Options struct {
 	WithConsul bool // see wire.ConfigEntryRequest
-	AsClient   bool // the writes go through the API, where the leader also checks distant discovery chains
+	AsClient   bool // the writes go through the API of any version, so none may break a discovery chain
 }
 
 // Plan is a sequence of writes that the state accepts in this order.
@@ -161,7 +161,8 @@ func (p *planner) put(key Key, e wire.ConfigEntry) bool {
 
 func (p *planner) try(r *wire.ConfigEntryRequest) error {
 	if p.AsClient {
-		if err := p.sandbox.View().AdmitConfigEntry(r, p.WithConsul); err != nil {
+		// Only Consul's rules reject a proxy-defaults entry that breaks a chain. While all chains are valid, both sets of rules agree.
+		if err := p.sandbox.View().AdmitConfigEntry(r, p.WithConsul || r.Entry.GetKind() == api.ProxyDefaults); err != nil {
 			return err
 		}
 	}

@@ -87,7 +87,7 @@ func (c *kvExportCommand) Run(args []string) int {
 	entries := make([]kvexport.Entry, 0, len(pairs))
 	for _, p := range pairs {
 		switch {
-		case !c.isGarbled(agent, p):
+		case !IsGarbled(agent, p, c.Query()):
 			entries = append(entries, kvexport.Entry{Key: p.Key, Flags: p.Flags, Value: append([]byte{}, p.Value...)})
 		case c.allowPartial:
 			c.UI.Warn(fmt.Sprintf("Omitted the key %+q, which is not valid UTF-8.", p.Key))
@@ -112,13 +112,13 @@ func (c *kvExportCommand) failedForACLs(prefix string, readable int) int {
 	return c.Failed("Error exporting KV data: ACLs hide keys that may exist. %s", remedy)
 }
 
-// isGarbled reports whether the agent's JSON has replaced invalid bytes in a key with U+FFFD. A key can also contain that character.
-func (c *kvExportCommand) isGarbled(agent *api.Client, p *api.KVPair) bool {
+// IsGarbled reports whether the agent's JSON has replaced invalid bytes in a key with U+FFFD. A key can also contain that character.
+func IsGarbled(agent *api.Client, p *api.KVPair, q *api.QueryOptions) bool {
 	if !strings.ContainsRune(p.Key, utf8.RuneError) {
 		return false
 	}
 	check := &api.KVTxnOp{Verb: api.KVCheckIndex, Key: p.Key, Index: p.ModifyIndex}
-	exists, _, _, _ := agent.Txn().Txn(api.TxnOps{{KV: check}}, c.Query())
+	exists, _, _, _ := agent.Txn().Txn(api.TxnOps{{KV: check}}, q)
 	return !exists
 }
 

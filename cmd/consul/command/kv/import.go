@@ -64,12 +64,9 @@ func (c *kvImportCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("Error! %s", err)
 	}
-	pairs, err := parseImport(data)
+	pairs, err := Parse(data, c.prefix)
 	if err != nil {
 		return c.Failed("Cannot unmarshal data: %s", cli.PrintableLines(err.Error()))
-	}
-	for _, pair := range pairs {
-		pair.Key = withPrefix(c.prefix, pair.Key)
 	}
 	written, failure := c.write(agent, pairs)
 	if failure == nil {
@@ -94,6 +91,15 @@ func readImport(operand string) ([]byte, error) {
 		return nil, err
 	}
 	return textfile.Decode(data)
+}
+
+// Parse returns the keys of an import, below a prefix.
+func Parse(text []byte, prefix string) ([]*api.KVPair, error) {
+	pairs, err := parseImport(text)
+	for _, pair := range pairs {
+		pair.Key = withPrefix(prefix, pair.Key)
+	}
+	return pairs, err
 }
 
 // parseImport returns the keys of "consul kv export", whose JSON is a list, or those of plain JSON or YAML.

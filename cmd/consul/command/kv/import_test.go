@@ -29,7 +29,7 @@ func TestImportBatches(t *testing.T) {
 		"very_large": {pairs(512<<10, 1, 512<<10), []int{1, 1, 1}},
 	} {
 		var got []int
-		for batch := range importBatches(c.pairs) {
+		for batch := range Batches(c.pairs) {
 			got = append(got, len(batch))
 		}
 		if !slices.Equal(got, c.want) {

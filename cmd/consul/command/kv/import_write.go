@@ -27,7 +27,7 @@ type writeFailure struct {
 
 // write sets the keys in order, and prints each key that is written. It returns their number.
 func (c *kvImportCommand) write(agent *api.Client, pairs []*api.KVPair) (written int, failure *writeFailure) {
-	batches := slices.Collect(importBatches(pairs))
+	batches := slices.Collect(Batches(pairs))
 	if len(batches) > 1 {
 		if failure := checkLargest(agent, pairs); failure != nil {
 			return 0, failure
@@ -36,7 +36,7 @@ func (c *kvImportCommand) write(agent *api.Client, pairs []*api.KVPair) (written
 	for _, batch := range batches {
 		if key, err := putBatch(agent, batch); err != nil {
 			failure := &writeFailure{key: key, reason: err}
-			if mayBeApplied(err) {
+			if MayBeApplied(err) {
 				failure.uncertain = batch
 			}
 			return written, failure
@@ -64,8 +64,8 @@ const (
 	importBatchBytes = 512 << 10
 )
 
-// importBatches yields the keys in their order, as many at once as fit into a transaction.
-func importBatches(pairs []*api.KVPair) iter.Seq[[]*api.KVPair] {
+// Batches yields the keys in their order, as many at once as fit into a transaction.
+func Batches(pairs []*api.KVPair) iter.Seq[[]*api.KVPair] {
 	return func(yield func([]*api.KVPair) bool) {
 		for begin := 0; begin < len(pairs); {
 			end, size := begin, 0
@@ -93,7 +93,7 @@ func encodedSize(pair *api.KVPair) int {
 
 // putBatch sets all keys or none. With an error, it returns the key that caused it, or else the first key.
 func putBatch(agent *api.Client, pairs []*api.KVPair) (key string, err error) {
-	if len(pairs) == 1 && fitsInURL(pairs[0].Key) { // the value may be too large for a transaction
+	if len(pairs) == 1 && FitsInURL(pairs[0].Key) { // the value may be too large for a transaction
 		_, err := agent.KV().Put(pairs[0], nil)
 		return pairs[0].Key, err
 	}
@@ -110,15 +110,15 @@ func putBatch(agent *api.Client, pairs []*api.KVPair) (key string, err error) {
 	return pairs[0].Key, err
 }
 
-// fitsInURL reports whether every agent takes a key in a URL as it is, instead of cleaning or rejecting the path.
-func fitsInURL(key string) bool {
+// FitsInURL reports whether every agent takes a key in a URL as it is, instead of cleaning or rejecting the path.
+func FitsInURL(key string) bool {
 	unclean := func(segment string) bool { return segment == "" || segment == "." || segment == ".." }
 	return !slices.ContainsFunc(strings.Split(strings.TrimSuffix(key, "/"), "/"), unclean) &&
 		!strings.ContainsFunc(key, func(r rune) bool { return !unicode.IsGraphic(r) })
 }
 
-// mayBeApplied reports whether a failed write can still have taken effect, as after a timeout or the loss of the leader.
-func mayBeApplied(err error) bool {
+// MayBeApplied reports whether a failed write can still have taken effect, as after a timeout or the loss of the leader.
+func MayBeApplied(err error) bool {
 	if status, ok := errors.AsType[api.StatusError](err); ok {
 		return status.Code >= http.StatusInternalServerError
 	}

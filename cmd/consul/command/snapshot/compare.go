@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
@@ -125,31 +124,20 @@ func recordName(t wire.MessageType, data any) string {
 // shortID returns the start of an ID that grants access when it is complete.
 func shortID(id string) string { return id[:min(len(id), 8)] }
 
-// compareStates returns a line for each record that differs: "+" if only then has it, "-" if only now has it, "~" if it has
-// another content.
+// compareStates returns a line for each record that differs.
 func compareStates(now, then *stateSummary) []string {
-	all := maps.Clone(now.records)
-	maps.Copy(all, then.records)
+	kept := map[recordID]bool{}
 	if len(now.managed) > 0 {
 		for _, id := range slices.Concat(now.managed, then.managed) {
-			delete(all, recordID{kind: wire.ACLTokenSetRequestType, name: id})
+			kept[recordID{kind: wire.ACLTokenSetRequestType, name: id}] = true
 		}
-		delete(all, recordID{kind: wire.ACLPolicySetRequestType, name: enroll.DNSPolicy.Name})
+		kept[recordID{kind: wire.ACLPolicySetRequestType, name: enroll.DNSPolicy.Name}] = true
 	}
 	var lines []string
-	for _, id := range slices.SortedFunc(maps.Keys(all), recordID.compare) {
-		before, isNow := now.records[id]
-		after, isThen := then.records[id]
-		sign := "~"
-		switch {
-		case !isNow:
-			sign = "+"
-		case !isThen:
-			sign = "-"
-		case before == after:
-			continue
+	for id, sign := range cli.Differences(now.records, then.records, recordID.compare) {
+		if !kept[id] {
+			lines = append(lines, strings.TrimSpace(fmt.Sprintf("%s %s %s", sign, id.kind, id.name)))
 		}
-		lines = append(lines, strings.TrimSpace(fmt.Sprintf("%s %s %s", sign, id.kind, id.name)))
 	}
 	return lines
 }

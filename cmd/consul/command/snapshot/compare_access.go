@@ -3,7 +3,6 @@ package snapshot
 import (
 	"bytes"
 	"crypto/sha256"
-	"errors"
 	"io"
 	"maps"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/cmd/consul/migration"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -34,19 +32,8 @@ func decidesAccess(t wire.MessageType, data any) bool {
 // stateOf restores snapshot records, which have no header.
 func stateOf(records []byte, index uint64) (*state.View, error) {
 	const emptyHeader = "\x80"
-	restorer := state.NewRestorer(max(index, 1))
-	defer restorer.Abort()
-	err := migration.EachRecord(io.MultiReader(strings.NewReader(emptyHeader), bytes.NewReader(records)), func(t wire.MessageType, record []byte) error {
-		_, err := restorer.Add(t, func(v any) error { return wire.Decode(record, migration.MaxRecord, v) })
-		if errors.Is(err, state.ErrSkipped) {
-			return nil
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return restorer.Commit().View(), nil
+	view, _, err := restoreRecords(io.MultiReader(strings.NewReader(emptyHeader), bytes.NewReader(records)), index, func(wire.MessageType) bool { return true })
+	return view, err
 }
 
 // predictAccess returns who has access after a restore, which keeps or merges a secure cluster's credentials.

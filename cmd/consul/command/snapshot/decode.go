@@ -18,7 +18,7 @@ import (
 // snapshotDecodeCommand prints the records of a snapshot as JSON.
 type snapshotDecodeCommand struct {
 	cli.Base
-	opener *opener
+	opener *Opener
 }
 
 func newSnapshotDecodeCommand(ui cli.UI) cli.Command {
@@ -40,7 +40,7 @@ $ consul snapshot decode backup.snap
 {"Data":{"LockIndex":0,"Key":"app/port","Flags":0,"Value":"ODA4MA==",...},"Type":"KVS"}
 ...`,
 	})}
-	c.opener = newOpener(&c.Base)
+	c.opener = NewOpener(&c.Base)
 	return c
 }
 

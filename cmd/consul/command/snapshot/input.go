@@ -15,20 +15,21 @@ import (
 	"github.com/actor-consul/consul/messages/archive"
 )
 
-// opener opens the snapshot that a command reads.
-type opener struct {
+// Opener opens the snapshot that a command reads.
+type Opener struct {
 	ui            cli.UI
 	identityFiles cli.List
 }
 
-func newOpener(c *cli.Base) *opener {
-	o := &opener{ui: c.UI}
+// NewOpener adds the flag for encrypted snapshots to a command.
+func NewOpener(c *cli.Base) *Opener {
+	o := &Opener{ui: c.UI}
 	c.Flags.Var(&o.identityFiles, "age-identity-file", "decrypt the snapshot with the age private keys in `FILE`; can be repeated")
 	return o
 }
 
 // open opens a file or standard input. The caller must close it.
-func (o *opener) open(path string) (*input, error) {
+func (o *Opener) open(path string) (*input, error) {
 	identities, err := readKeys(o.identityFiles, func(text string) ([]age.Identity, error) { return age.ParseIdentities(strings.NewReader(text)) })
 	if err != nil {
 		return nil, fmt.Errorf("invalid -age-identity-file: %w; use a file from `age-keygen`", err)

@@ -23,7 +23,7 @@ import (
 // snapshotInspectCommand summarizes the content of a snapshot archive.
 type snapshotInspectCommand struct {
 	cli.Base
-	opener     *opener
+	opener     *Opener
 	keyDetails bool
 	keys       archive.KeyOptions
 	format     cli.Choice
@@ -58,7 +58,7 @@ $ consul snapshot inspect -kvdetails -kvdepth=3 -kvfilter=vault/ backup.snap`,
 		}),
 		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
 	}
-	c.opener = newOpener(&c.Base)
+	c.opener = NewOpener(&c.Base)
 	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
 	c.Flags.BoolVar(&c.keyDetails, "kvdetails", false, "show the space used by each KV prefix")
 	c.Flags.IntVar(&c.keys.Depth, "kvdepth", 2, "with -kvdetails, group keys by their first `N` path segments")

@@ -21,7 +21,7 @@ import (
 // snapshotRestoreCommand replaces the state of the servers with that of an archive.
 type snapshotRestoreCommand struct {
 	cli.HTTPCommand
-	opener *opener
+	opener *Opener
 	dryRun bool
 }
 
@@ -64,7 +64,7 @@ $ consul snapshot restore backup.snap
 Restored snapshot`,
 	})}
 	c.ServerFlags()
-	c.opener = newOpener(&c.Base)
+	c.opener = NewOpener(&c.Base)
 	c.Flags.BoolVar(&c.dryRun, "dry-run", false, "show what would change, without writing anything")
 	return c
 }
