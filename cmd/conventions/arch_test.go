@@ -158,6 +158,9 @@ func pure(path string) bool {
 	if strings.HasSuffix(path, "_test.go") || path == "actors/lib/mesh/proxy/watch.go" { // a message, which carries a context
 		return false
 	}
+	if strings.Contains(path, "/configentrytest/") { // generators for tests
+		return false
+	}
 	for _, dir := range []string{"actors/lib/mesh/", "messages/telemetry/", "messages/portclaim/", "actors/lib/rules/acl/", "actors/lib/state/", "actors/lib/request/endpoint/", "actors/lib/rules/authmethod/", "actors/serverrpc/subscribe/", "actors/connect/dataplane/traffic/", "actors/connect/grpc/envoy/", "actors/connect/grpc/delta/"} {
 		if strings.HasPrefix(path, dir) {
 			return true

@@ -30,16 +30,18 @@ var errorTextReaders = map[string]string{
 	"cmd/consul/config/host.go":           "go-sockaddr",
 
 	// Clients of the HTTP API.
-	"actors/http/ui/proxies.go":         "a proxy's problems, which the API lists as text",
-	"cmd/consul/cli":                    "the API, net/http and flag",
-	"cmd/consul/command/acl":            "names and the reset index in the API's errors",
-	"cmd/consul/migration/migration.go": "Consul's API",
+	"actors/http/ui/proxies.go":           "a proxy's problems, which the API lists as text",
+	"cmd/consul/cli":                      "the API, net/http and flag",
+	"cmd/consul/command/apply/cluster.go": "a stale index in a transaction's errors",
+	"cmd/consul/command/acl":              "names and the reset index in the API's errors",
+	"cmd/consul/migration/migration.go":   "Consul's API",
 
 	// These read or hide a detail, and classify nothing.
 	"actors/http/ui/intention_permissions.go":            "the position of the invalid permission",
 	"actors/lib/request/dispatch/blocked.go":             "a detail that API clients would mistake for their own error",
 	"actors/lib/request/endpoint/catalog_permissions.go": "the ID in an ErrIDTaken",
 	"actors/lib/mesh/proxy/refusal.go":                   "the first line",
+	"cmd/consul/command/apply/file.go":                   "the value or field, to find its line",
 	"cmd/consul/cloud/discover/azure_login.go":           "a response that azidentity quotes",
 }
 

@@ -1,6 +1,9 @@
 package config
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
 // Term is a key or a string value of a file, with its line.
 type Term struct {
@@ -11,7 +14,11 @@ type Term struct {
 // ParseOutlined is ParseObject that also returns the file's terms in their order, so that a later error can name a line. It rejects a
 // key whose second value would replace the first, as in a file with two config entries.
 func ParseOutlined(source string, data []byte) (object map[string]any, terms []Term, err error) {
-	n, bad := parse(source, formatHCL, data)
+	format := formatHCL
+	if strings.HasSuffix(source, ".json") {
+		format = formatJSON
+	}
+	n, bad := parse(source, format, data)
 	if bad == nil {
 		bad = n.outline(&terms)
 	}

@@ -9,12 +9,29 @@ import (
 // Comparer checks the intermediate states of a change to several policies and roles. It is not safe for concurrent use.
 type Comparer struct {
 	defaultAllow bool
+	parsed       map[string]*Policy
 	verdicts     map[[sha256.Size]byte]bool // many tokens have the same rules
 }
 
 // NewComparer returns a Comparer for a default policy.
 func NewComparer(defaultAllow bool) *Comparer {
-	return &Comparer{defaultAllow: defaultAllow, verdicts: map[[sha256.Size]byte]bool{}}
+	return &Comparer{defaultAllow: defaultAllow, parsed: map[string]*Policy{}, verdicts: map[[sha256.Size]byte]bool{}}
+}
+
+func (c *Comparer) parse(text string) *Policy {
+	if c.parsed[text] == nil {
+		c.parsed[text] = ParseStored(text)
+	}
+	return c.parsed[text]
+}
+
+// Compile returns the authorizer for the rules of several policies.
+func (c *Comparer) Compile(texts []string) *Authorizer {
+	policies := make([]NamedPolicy, len(texts))
+	for i, text := range texts {
+		policies[i] = NamedPolicy{Name: "policy", Policy: c.parse(text)}
+	}
+	return Compile(policies, Options{DefaultAllow: c.defaultAllow})
 }
 
 // Exceeds reports whether the mixed rules allow something that both the first and the last rules deny.
@@ -25,16 +42,13 @@ func (c *Comparer) Exceeds(mixed, first, last []string) bool {
 	key := sha256.Sum256(fmt.Appendf(nil, "%q%q%q", mixed, first, last))
 	verdict, known := c.verdicts[key]
 	if !known {
-		rules := ParseStored(GlobalManagement.Rules).Rules // one rule for each resource
-		compile := func(texts []string) *Authorizer {
-			parsed := make([]NamedPolicy, len(texts))
-			for i, text := range texts {
-				parsed[i] = NamedPolicy{Name: "policy", Policy: ParseStored(text)}
-				rules = append(rules, parsed[i].Policy.Rules...)
-			}
-			return Compile(parsed, Options{DefaultAllow: c.defaultAllow})
+		var rules []Rule
+		texts := slices.Concat(mixed, first, last, []string{GlobalManagement.Rules}) // that policy has a rule for each resource
+		slices.Sort(texts)
+		for _, text := range slices.Compact(texts) {
+			rules = append(rules, c.parse(text).Rules...)
 		}
-		between, before, after := compile(mixed), compile(first), compile(last)
+		between, before, after := c.Compile(mixed), c.Compile(first), c.Compile(last)
 		verdict = slices.ContainsFunc(Probes(rules), func(r Right) bool { return between.Allows(r) && !before.Allows(r) && !after.Allows(r) })
 		c.verdicts[key] = verdict
 	}

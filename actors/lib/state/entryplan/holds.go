@@ -79,6 +79,31 @@ func isPermissive(e wire.ConfigEntry) bool {
 	}
 }
 
+// allowsPermissive reports whether a set's mesh entry lets clients enable permissive mTLS.
+func allowsPermissive(s Set) bool {
+	mesh := find[*api.MeshConfigEntry](s, meshKey)
+	return mesh != nil && mesh.AllowEnablingPermissiveMutualTLS
+}
+
+// allowingPermissive returns a mesh entry, which may be nil, with that flag set.
+func allowingPermissive(mesh wire.ConfigEntry) wire.ConfigEntry {
+	return edited(cmp.Or[wire.ConfigEntry](mesh, &api.MeshConfigEntry{}), func(m *api.MeshConfigEntry) { m.AllowEnablingPermissiveMutualTLS = true })
+}
+
+// heldMeshEntry returns the mesh entry to keep until the last write, or nil. It is needed if the target both enables permissive mTLS and
+// forbids enabling it, as a copy of a cluster may. A local entry that already forbids it is respected.
+func heldMeshEntry(local, target Set) wire.ConfigEntry {
+	if target[meshKey] == nil || allowsPermissive(target) || local[meshKey] != nil && !allowsPermissive(local) {
+		return nil
+	}
+	for key, e := range target {
+		if isPermissive(e) && !isPermissive(local[key]) {
+			return allowingPermissive(target[meshKey])
+		}
+	}
+	return nil
+}
+
 func needsJWT(e *wire.ServiceIntentions) bool {
 	return e != nil && (e.JWT != nil || slices.ContainsFunc(e.Sources, func(s *api.SourceIntention) bool {
 		return slices.ContainsFunc(s.Permissions, func(p *api.IntentionPermission) bool { return p.JWT != nil })

@@ -20,7 +20,9 @@ import (
 // Options selects the rules that each write must pass.
 type Options struct {
 	WithConsul bool // see wire.ConfigEntryRequest
-	AsClient   bool // the writes go through the API of any version, so none may break a discovery chain
+	// AsClient is for a target that no server has validated, and for writes through the API of any version. No write may then break a
+	// discovery chain, or lift a rule that the local entries enforce.
+	AsClient bool
 }
 
 // Plan is a sequence of writes that the state accepts in this order.
@@ -47,6 +49,14 @@ func (r *Rejection) Unwrap() error { return r.Err }
 
 // New returns the writes that turn the local entries of a view into the target.
 func New(view *state.View, local, target Set, o Options) Plan {
+	if held := heldMeshEntry(local, target); o.AsClient && held != nil {
+		plan := New(view, local, target.With(Set{meshKey: held}), o)
+		if plan.Err == nil {
+			plan.Writes = append(plan.Writes, &wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsert, Entry: target[meshKey]})
+			plan.Reached = plan.Reached.With(Set{meshKey: target[meshKey]})
+		}
+		return plan
+	}
 	target = withReachableIDs(local, target)
 	changes := local.ChangesTo(target)
 	if len(changes) == 0 {
@@ -60,7 +70,7 @@ func New(view *state.View, local, target Set, o Options) Plan {
 	}
 	var direct *planner
 	for rebuilt := (scope{}); ; {
-		p := &planner{Options: o, sandbox: view.ConfigSandbox(), current: maps.Clone(local), errs: map[Key]error{}}
+		p := &planner{Options: o, sandbox: view.ConfigSandbox(), local: local, current: maps.Clone(local), errs: map[Key]error{}}
 		blocked := p.run(local, target, rebuilt)
 		if len(blocked) == 0 {
 			return Plan{Writes: p.writes, Reached: p.current}
@@ -76,12 +86,13 @@ func New(view *state.View, local, target Set, o Options) Plan {
 type planner struct {
 	Options
 	sandbox *state.ConfigSandbox
+	local   Set
 	current Set
 	writes  []*wire.ConfigEntryRequest
 	errs    map[Key]error // the latest rejection of each entry
 }
 
-// run plans the way from the local entries to the target, and returns the changes that remain blocked. The routing of the services in
+// run plans the writes from the local entries to the target, and returns the changes that remain blocked. The routing of the services in
 // rebuilt is taken apart first.
 func (p *planner) run(local, target Set, rebuilt scope) (blocked Set) {
 	h := holdsFor(local, target, rebuilt)
@@ -127,13 +138,13 @@ func (p *planner) write(key Key, e wire.ConfigEntry) bool {
 	for _, step := range releaseIDs(p.current[key], e) {
 		p.put(key, step)
 	}
-	mesh := find[*api.MeshConfigEntry](p.current, meshKey)
-	if !isPermissive(e) || isPermissive(p.current[key]) || mesh != nil && mesh.AllowEnablingPermissiveMutualTLS {
+	if p.AsClient || !isPermissive(e) || isPermissive(p.current[key]) || allowsPermissive(p.current) {
 		return p.put(key, e)
 	}
-	// Permissive mode was enabled while the mesh entry allowed that. The flag only guards writes, so setting it for a moment allows no traffic.
+	// The primary datacenter enabled permissive mode while its mesh entry allowed that. The flag only guards writes, and clients' writes go to
+	// the primary datacenter, so setting it here for a moment allows nothing.
 	was, planned := p.current[meshKey], len(p.writes)
-	p.put(meshKey, edited(cmp.Or[wire.ConfigEntry](was, &api.MeshConfigEntry{}), func(m *api.MeshConfigEntry) { m.AllowEnablingPermissiveMutualTLS = true }))
+	p.put(meshKey, allowingPermissive(was))
 	done := p.put(key, e)
 	p.put(meshKey, was)
 	if !done {

@@ -111,10 +111,12 @@ func (p *planner) listenerProtocols(gateway *api.IngressGatewayConfigEntry, s sc
 	changes := Set{}
 	for _, listener := range gateway.Listeners {
 		for _, service := range listener.Services {
-			if key := KeyOf(api.ServiceDefaults, service.Name); s[key.Name] && key.Name != wire.WildcardName {
-				defaults := cmp.Or[wire.ConfigEntry](p.current[key], &api.ServiceConfigEntry{Kind: key.Kind, Name: service.Name})
-				changes[key] = edited(defaults, func(e *api.ServiceConfigEntry) { e.Protocol = cmp.Or(listener.Protocol, "tcp") })
+			key, protocol := KeyOf(api.ServiceDefaults, service.Name), cmp.Or(listener.Protocol, "tcp")
+			if !s[key.Name] || key.Name == wire.WildcardName || p.AsClient && protocol != p.local.protocol(service.Name) {
+				continue // a client's listener may simply have the wrong protocol
 			}
+			defaults := cmp.Or[wire.ConfigEntry](p.current[key], &api.ServiceConfigEntry{Kind: key.Kind, Name: service.Name})
+			changes[key] = edited(defaults, func(e *api.ServiceConfigEntry) { e.Protocol = protocol })
 		}
 	}
 	return changes

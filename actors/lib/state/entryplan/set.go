@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/actor-consul/consul/actors/lib/mesh/discoverychain"
 	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -80,6 +81,11 @@ func (s Set) Has(kind string) bool {
 	return false
 }
 
+// protocol returns a service's protocol.
+func (s Set) protocol(service string) string {
+	return discoverychain.Entries(func(kind, name string) wire.ConfigEntry { return wire.PlainEntry(s[KeyOf(kind, name)]) }).Protocol(service)
+}
+
 // Ordered returns the keys of a set of changes in the order that most likely succeeds: deletions, the mesh entry, and then the order in
 // which their own datacenter accepted the entries.
 func (s Set) Ordered() []Key {
@@ -105,4 +111,3 @@ func Same(a, b wire.ConfigEntry) bool {
 	}
 	return reflect.DeepEqual(wire.EntryContent(a), wire.EntryContent(b))
 }
-

@@ -165,7 +165,7 @@ func (s *aclSection) plan(ctx context.Context, p *plan) error {
 		return !s.policies.isEmpty() && p.has(o.path) && !isDefault(o.value)
 	}
 	policies := s.policies.compare(p, manages, showPolicy)
-	for _, o := range s.roles.source.sorted() {
+	for _, o := range s.roles.source.sorted() { // also unchanged ones, whose policies may be deleted
 		p.problems.add(o.fail(s.prepareRole(env, o, func(o *policyObject) bool { return p.prune && manages(o) && o.kept == "" })))
 	}
 	roles := s.roles.compareKind(p)
@@ -178,8 +178,11 @@ func (s *aclSection) plan(ctx context.Context, p *plan) error {
 // preparePolicy validates a policy. Without -prune, a file of rules leaves the policy's other fields as they are.
 func preparePolicy(env *endpoint.Env, next, was *policyObject, prune bool) error {
 	p := next.value
-	if was != nil && !prune && strings.HasSuffix(next.file.path, ".hcl") {
-		p.Description, p.Datacenters = was.value.Description, was.value.Datacenters
+	if was != nil {
+		p.Name = was.value.Name // Consul cannot change only the case
+		if !prune && strings.HasSuffix(next.file.path, ".hcl") {
+			p.Description, p.Datacenters = was.value.Description, was.value.Datacenters
+		}
 		next.content = newPolicy(p).content
 	}
 	switch {
@@ -207,7 +210,11 @@ func (s *aclSection) prepareRole(env *endpoint.Env, o *roleObject, isDeleted fun
 		}
 		role.Policies[i].Name = cmp.Or(declared, stored).value.Name
 	}
-	if was := s.roles.cluster.get(o.path); was == nil || was.content != o.content {
+	was := s.roles.cluster.get(o.path)
+	if was != nil {
+		role.Name = was.value.Name
+	}
+	if was == nil || was.content != o.content {
 		alone := &wire.ACLRoleSetRequest{Role: wire.ACLRole{Name: role.Name, ACLIdentities: role.ACLIdentities}}
 		prepared, err := endpoint.ACLRoleSet.Prepare(env, alone, new(wire.ACLRole))
 		if err != nil {

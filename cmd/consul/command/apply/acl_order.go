@@ -9,6 +9,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/request/aclresolver"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/util/plural"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -38,7 +39,8 @@ type aclWrite struct {
 	holders []*wire.ACLToken // the tokens that it affects
 }
 
-const before, after = 0, 1
+// The versions of an object in an aclWrite.
+const oldVersion, newVersion = 0, 1
 
 // set puts one version of the object into a state. A nil version is a missing object.
 func (w *aclWrite) set(s aclState, version int) {
@@ -61,13 +63,6 @@ func roleByPath(o *roleObject) *wire.ACLRole {
 	return &wire.ACLRole{Policies: linksByPath(policiesDir, o.value.Policies), ACLIdentities: o.value.ACLIdentities}
 }
 
-func valueOf[T any](o *object[*T]) *T {
-	if o == nil {
-		return nil
-	}
-	return o.value
-}
-
 // order adds the steps for the changed policies and roles to a plan.
 func (s *aclSection) order(ctx context.Context, p *plan, policies []change[*wire.ACLPolicy], roles []change[*wire.ACLRole]) error {
 	var writes []*aclWrite
@@ -87,9 +82,10 @@ func (s *aclSection) order(ctx context.Context, p *plan, policies []change[*wire
 	if _, err := p.cluster.Raw().Query("/v1/acl/tokens", &tokens, p.cluster.query(ctx, p.cluster.primary)); err != nil {
 		return fmt.Errorf("listing tokens: %w", err)
 	}
+	p.notes = append(p.notes, unlinkNotes(writes, tokens)...)
 	own := t.addHolders(writes, p.cluster.token, tokens)
 	slices.SortStableFunc(writes, func(a, b *aclWrite) int { return a.rank(own) - b.rank(own) })
-	steps, err := t.sequence(slices.Clone(writes))
+	steps, err := t.sequence(slices.Clone(writes), own, p.cluster.progress)
 	if slices.ContainsFunc(writes, func(w *aclWrite) bool { return slices.Contains(w.holders, own) }) {
 		p.lastSteps = steps
 	} else {
@@ -116,7 +112,7 @@ func (s *aclSection) newTransition(writes []*aclWrite, defaultAllow bool) *trans
 	t.now = aclState{maps.Clone(t.from.policies), maps.Clone(t.from.roles)}
 	t.to = aclState{maps.Clone(t.from.policies), maps.Clone(t.from.roles)}
 	for _, w := range writes {
-		w.set(t.to, after)
+		w.set(t.to, newVersion)
 	}
 	named := map[string]bool{"": true}
 	for _, o := range slices.Concat(s.policies.cluster.sorted(), s.policies.source.sorted()) {
@@ -128,7 +124,7 @@ func (s *aclSection) newTransition(writes []*aclWrite, defaultAllow bool) *trans
 	return t
 }
 
-// addHolders tells each write which tokens it affects, and returns the one that stands for the command's own token. Each role also
+// addHolders records the tokens that each write affects, and returns the one that stands for the command's own token. Each role also
 // counts as a token, because a login or another datacenter may use it.
 func (t *transition) addHolders(writes []*aclWrite, own *wire.ACLToken, tokens []*wire.ACLToken) *wire.ACLToken {
 	var holders []*wire.ACLToken
@@ -158,13 +154,18 @@ func (t *transition) addHolders(writes []*aclWrite, own *wire.ACLToken, tokens [
 	return holders[0]
 }
 
-// sequence returns the steps in an order in which no token gains a permission that it has at neither end.
-func (t *transition) sequence(pending []*aclWrite) (steps []step, err error) {
+// sequence returns the steps in an order in which no token gains a permission that it has at neither end, and the command's own token
+// can write ACLs until the last step.
+func (t *transition) sequence(pending []*aclWrite, own *wire.ACLToken, progress *progressUI) (steps []step, err error) {
+	total := len(pending)
 	for len(pending) > 0 {
 		planned := len(steps)
 		pending = slices.DeleteFunc(pending, func(w *aclWrite) bool {
-			if w.set(t.now, after); w.writes[0].sign != cli.Added && slices.ContainsFunc(w.holders, t.widens) {
-				w.set(t.now, before)
+			progress.show("Ordering ACL writes", len(steps), total)
+			w.set(t.now, newVersion)
+			locksOut := len(steps) < total-1 && slices.Contains(w.holders, own) && t.locksOut(own)
+			if w.writes[0].sign != cli.Added && (locksOut || slices.ContainsFunc(w.holders, t.widens)) {
+				w.set(t.now, oldVersion)
 				return false
 			}
 			steps = append(steps, w.step)
@@ -175,11 +176,37 @@ func (t *transition) sequence(pending []*aclWrite) (steps []step, err error) {
 			for _, w := range pending {
 				paths = append(paths, w.writes[0].path)
 			}
-			return nil, fmt.Errorf("whichever of %s is written first, a token would briefly get a permission that it has neither before nor after; "+
-				"apply the new restrictions first, and the new permissions in a second run", strings.Join(paths, ", "))
+			return nil, fmt.Errorf("whichever of %s is written first, a token would briefly get a permission that it has neither before nor after, "+
+				"or this token could not finish; apply the new restrictions first, and the new permissions in a second run", strings.Join(paths, ", "))
 		}
 	}
 	return steps, nil
+}
+
+// locksOut reports whether a token has lost its permission to write ACLs.
+func (t *transition) locksOut(token *wire.ACLToken) bool {
+	return slices.ContainsFunc(t.datacenters, func(datacenter string) bool {
+		writes := func(s aclState) bool {
+			return t.comparer.Compile(aclresolver.TokenRules(datacenter, token, s.policies, s.roles)).Allows(acl.ACLWrite)
+		}
+		return writes(t.from) && !writes(t.now)
+	})
+}
+
+// unlinkNotes warns of each deletion that tokens link to. A new object with the same name has another ID, so it does not restore the link.
+func unlinkNotes(writes []*aclWrite, tokens []*wire.ACLToken) (notes []string) {
+	users := map[string]int{}
+	for _, t := range tokens {
+		for _, link := range slices.Concat(linksByPath(policiesDir, t.Policies), linksByPath(rolesDir, t.Roles)) {
+			users[link.ID]++
+		}
+	}
+	for _, w := range writes {
+		if w.writes[0].sign == cli.Removed && users[w.id] > 0 {
+			notes = append(notes, fmt.Sprintf("Deleting %s removes it from %s for good, even if you create it again", w.writes[0].path, plural.Count(users[w.id], "token")))
+		}
+	}
+	return notes
 }
 
 func (t *transition) widens(token *wire.ACLToken) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -51,13 +52,13 @@ func (c *applyCommand) Run(args []string) int {
 	defer c.disconnect()
 	p, err := c.plan(context.Background(), operands[0])
 	if err != nil {
-		return c.stop(err, 0)
+		return c.stop(err, nil)
 	}
 	steps := slices.Concat(p.steps, p.lastSteps)
 	if len(steps) > 1 {
 		rehearse := func(ctx context.Context, _ int, s step) error { return s.rehearse(ctx) }
 		if err := each(context.Background(), c.progress(), "Validating", steps, rehearse); err != nil {
-			return c.stop(err, 0)
+			return c.stop(err, nil)
 		}
 	}
 	interrupted, restoreSignals := cli.SignalContext()
@@ -76,32 +77,42 @@ func (c *applyCommand) Run(args []string) int {
 
 // run makes the writes in order. An interruption lets the write in flight finish, so that the output lists exactly what was written.
 func (c *applyCommand) run(interrupted context.Context, steps []step) int {
-	written := 0
+	var written []write
 	for i, s := range steps {
 		if interrupted.Err() != nil {
 			return c.stop(errors.New("interrupted"), written)
 		}
 		c.progress().show("Writing", i, len(steps))
 		if err := s.run(context.Background()); err != nil {
-			if errors.Is(err, errConflict) || !kv.MayBeApplied(err) {
-				return c.stop(err, written)
+			if _, definite := errors.AsType[notWritten](err); !definite && kv.MayBeApplied(err) {
+				return c.stop(err, written, s.writes...)
 			}
-			c.fail(err)
-			c.UI.Error(describe("Possibly ", s.writes))
-			return c.Failed("The last write may have taken effect. When the cause is fixed, run the command again to finish.")
+			return c.stop(err, written)
 		}
 		c.UI.Output(describe("", s.writes))
-		written += len(s.writes)
+		written = append(written, s.writes...)
 	}
 	return 0
 }
 
-// stop prints why the command ends early, and returns the exit status.
-func (c *applyCommand) stop(err error, written int) int {
-	if c.fail(err); written == 0 {
+// stop prints why the command ends early and what state it leaves, and returns the exit status.
+func (c *applyCommand) stop(err error, written []write, uncertain ...write) int {
+	c.fail(err)
+	if len(uncertain) > 0 {
+		c.UI.Error(describe("Possibly ", uncertain))
+	} else if len(written) == 0 {
 		return c.Failed("Nothing was written.")
 	}
-	return c.Failed("Stopped after the %s listed above. Run the command again to finish.", plural.Count(written, "write"))
+	temporary := map[string]bool{}
+	for _, w := range written {
+		temporary[w.path] = w.temporary
+	}
+	for _, path := range slices.Sorted(maps.Keys(temporary)) {
+		if temporary[path] {
+			c.UI.Error(cli.Printable(path) + " still has a temporary version, which may deny or misroute traffic.")
+		}
+	}
+	return c.Failed("Stopped after %s. When the cause is fixed, run the command again to finish.", plural.Count(len(written), "confirmed write"))
 }
 
 var verbs = map[cli.Sign]string{cli.Added: "created", cli.Changed: "updated", cli.Removed: "deleted"}

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/consul/api"
+	"github.com/hashicorp/serf/serf"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
@@ -33,7 +34,12 @@ type cluster struct {
 // noIndex is an index that no object has. A check-and-set with it is authorized and validated, but changes nothing.
 const noIndex = math.MaxInt64
 
-var errConflict = errors.New("another client has changed it since it was compared")
+// notWritten is the error of a write that is known to have had no effect.
+type notWritten struct{ error }
+
+func (e notWritten) Unwrap() error { return e.error }
+
+var errConflict error = notWritten{errors.New("another client has changed it since it was compared")}
 
 func connect(ctx context.Context, cfg *api.Config, progress *progressUI) (*cluster, error) {
 	cfg.Transport.MaxIdleConnsPerHost = maxRequests
@@ -52,21 +58,36 @@ func connect(ctx context.Context, cfg *api.Config, progress *progressUI) (*clust
 	}
 	switch {
 	case hasStatus(err, http.StatusUnauthorized):
-		if agent, err := cli.ReadAgentConfig(client); err == nil && agent.PrimaryDatacenter != agent.Datacenter {
-			c.primary = agent.PrimaryDatacenter
-		}
-		return c, nil
+		return c, c.inspectOpenAgent()
 	case err != nil:
 		return nil, err
 	}
 	c.allows = meta.DefaultACLPolicy == "allow"
 	if c.token.AccessorID == wire.ACLTokenAnonymousID && (!c.allows || len(c.token.Policies)+len(c.token.Roles) > 0) {
-		return nil, fmt.Errorf("agents do not tell an anonymous client what ACLs hide; pass a token with -token, -token-file or %s", api.HTTPTokenEnvName)
+		return nil, fmt.Errorf("ACLs may hide objects from an anonymous client without notice; pass a token with -token, -token-file or %s", api.HTTPTokenEnvName)
 	}
 	var replication api.ACLReplicationStatus
 	_, err = c.Raw().Query("/v1/acl/replication", &replication, c.query(ctx, ""))
 	c.primary = replication.SourceDatacenter
 	return c, err
+}
+
+// inspectOpenAgent finds the primary datacenter of an agent without ACLs. Its servers may still have them, and filter every response.
+func (c *cluster) inspectOpenAgent() error {
+	members, err := c.Agent().Members(false)
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(members, func(m *api.AgentMember) bool {
+		return m.IsConsulServer() && m.ACLMode() == api.ACLModeEnabled && m.Status == int(serf.StatusAlive)
+	}) {
+		return errors.New("the servers have ACLs, but this agent does not; set acl.enabled on the agent, or use a server with -http-addr")
+	}
+	agent, err := cli.ReadAgentConfig(c.Client)
+	if agent.PrimaryDatacenter != agent.Datacenter {
+		c.primary = agent.PrimaryDatacenter
+	}
+	return err
 }
 
 // transport applies a request's adjustment. It prints the agent's warnings only for real writes, because the commands handle filtered
@@ -78,6 +99,11 @@ type adjustmentKey struct{}
 // adjusted returns a context whose requests are changed in a way that the official client does not offer.
 func adjusted(ctx context.Context, change func(*http.Request)) context.Context {
 	return context.WithValue(ctx, adjustmentKey{}, change)
+}
+
+// asPOST returns a context in which the client's raw writes use POST.
+func asPOST(ctx context.Context) context.Context {
+	return adjusted(ctx, func(r *http.Request) { r.Method = http.MethodPost })
 }
 
 // withCAS returns a context whose requests have the parameter cas.
@@ -132,18 +158,17 @@ func each[T any](ctx context.Context, progress *progressUI, doing string, items 
 }
 
 // require returns an error unless the token has all these permissions.
-func (c *cluster) require(ctx context.Context, rights ...acl.Right) error {
+func (c *cluster) require(ctx context.Context, permissions ...acl.Right) error {
 	if c.token == nil {
 		return nil
 	}
-	ctx = adjusted(ctx, func(r *http.Request) { r.Method = http.MethodPost })
-	for some := range slices.Chunk(rights, wire.MaxACLAuthorizations) {
+	for some := range slices.Chunk(permissions, wire.MaxACLAuthorizations) {
 		requests := make([]wire.ACLAuthorizationRequest, len(some))
 		for i, r := range some {
 			requests[i] = wire.ACLAuthorizationRequest{Resource: string(r.Resource), Segment: r.Name, Access: string(r.Access)}
 		}
 		var decided []wire.ACLAuthorizationResponse
-		if _, err := c.Raw().Write("/v1/internal/acl/authorize", requests, &decided, writeOptions(ctx, "")); err != nil {
+		if _, err := c.Raw().Write("/v1/internal/acl/authorize", requests, &decided, writeOptions(asPOST(ctx), "")); err != nil {
 			return err
 		}
 		for _, d := range decided {
@@ -157,11 +182,11 @@ func (c *cluster) require(ctx context.Context, rights ...acl.Right) error {
 
 // requireEach returns an error unless the token may read the source's objects that a filtered list lacks.
 func requireEach[T any](ctx context.Context, c *cluster, missing []*object[T], read func(T) acl.Right) error {
-	rights := make([]acl.Right, len(missing))
+	permissions := make([]acl.Right, len(missing))
 	for i, o := range missing {
-		rights[i] = read(o.value)
+		permissions[i] = read(o.value)
 	}
-	return c.require(ctx, rights...)
+	return c.require(ctx, permissions...)
 }
 
 func errHidden(dir string) error {
@@ -186,7 +211,8 @@ func transact[Op any](ctx context.Context, c *cluster, ops []Op, rehearsal bool,
 		return reply.Results, fail(0, err)
 	}
 	for _, e := range reply.Errors {
-		if status.Body = e.What; !strings.HasSuffix(e.What, "index is stale") {
+		status.Body = e.What
+		if !strings.HasSuffix(e.What, "index is stale") {
 			return nil, fail(e.OpIndex, status)
 		} else if !rehearsal {
 			return nil, fail(e.OpIndex, errConflict)

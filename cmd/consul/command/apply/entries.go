@@ -22,7 +22,8 @@ import (
 // entrySection handles config/. It reads the cluster's entries of all kinds, because they are validated together.
 type entrySection struct {
 	sides[wire.ConfigEntry]
-	kinds map[string]bool // those that the source has
+	kinds  map[string]bool // the kinds that the source has
+	hidden []string        // the directories of the kinds that ACLs have filtered
 }
 
 type entryObject = object[wire.ConfigEntry]
@@ -80,14 +81,31 @@ func declaredPart(e wire.ConfigEntry) (wire.ConfigEntry, error) {
 	if status := configentry.Status(e); status != nil {
 		*status = api.ConfigEntryStatus{}
 	}
-	if e, ok := e.(*wire.ServiceIntentions); ok {
+	switch e := e.(type) {
+	case *wire.ServiceIntentions:
 		for _, s := range e.Sources {
 			if len(s.LegacyMeta) == 0 { // only a source with an ID can have metadata
 				s.LegacyID, s.LegacyCreateTime, s.LegacyUpdateTime = "", nil, nil
 			}
 		}
+	case *api.IngressGatewayConfigEntry:
+		omitZeroLimits(e)
 	}
 	return e, nil
+}
+
+// omitZeroLimits removes the limits of 0, which mean no limit of the service's own. Consul stores them, but does not return them.
+func omitZeroLimits(e *api.IngressGatewayConfigEntry) {
+	for _, l := range e.Listeners {
+		for i := range l.Services {
+			s := &l.Services[i]
+			for _, limit := range []**uint32{&s.MaxConnections, &s.MaxPendingRequests, &s.MaxConcurrentRequests} {
+				if *limit != nil && **limit == 0 {
+					*limit = nil
+				}
+			}
+		}
+	}
 }
 
 func (s *entrySection) dir() string { return entriesDir }
@@ -104,14 +122,14 @@ func (s *entrySection) offer(e wire.ConfigEntry, f *file, sc *scope) error {
 	if err != nil || !sc.selects(o.path, f.path) {
 		return err
 	}
-	if s.kinds == nil {
-		s.kinds = map[string]bool{}
-	}
 	s.kinds[e.GetKind()] = true
 	return s.source.declare(o, f)
 }
 
 func (s *entrySection) load(f *file, sc *scope) error {
+	if !sc.has(f.path) && !slices.ContainsFunc(configentry.WritableKinds, func(kind string) bool { return sc.touches(kindDir(kind)) }) {
+		return nil // an error in another team's file does not matter
+	}
 	raw, err := f.parse()
 	if err != nil {
 		return err
@@ -152,7 +170,7 @@ func (s *entrySection) read(ctx context.Context, c *cluster, sc *scope) error {
 		switch {
 		case err == nil:
 			lists[i], filtered[i] = entries, meta.ResultsFilteredByACLs
-		case strings.Contains(err.Error(), wire.ErrUnknownKind.Error()) && !s.kinds[kind]: // the servers are older
+		case wire.Matches(err, wire.ErrUnknownKind) && !s.kinds[kind]: // the servers are older
 			return nil
 		}
 		return err
@@ -164,6 +182,9 @@ func (s *entrySection) read(ctx context.Context, c *cluster, sc *scope) error {
 		if filtered[i] && (sc.exports || s.kinds[kind]) && sc.needsAll(kindDir(kind)) {
 			return errHidden(kindDir(kind))
 		}
+		if filtered[i] {
+			s.hidden = append(s.hidden, kindDir(kind))
+		}
 		for _, e := range lists[i] {
 			o, err := newEntry(e)
 			if err != nil {
@@ -172,11 +193,8 @@ func (s *entrySection) read(ctx context.Context, c *cluster, sc *scope) error {
 			s.cluster.put(o)
 		}
 	}
-	hidden := slices.DeleteFunc(s.missing(), func(o *entryObject) bool {
-		i := slices.Index(kinds, o.value.GetKind())
-		return i < 0 || !filtered[i]
-	})
-	return requireEach(ctx, c, hidden, func(e wire.ConfigEntry) acl.Right {
+	unseen := slices.DeleteFunc(s.missing(), func(o *entryObject) bool { return !slices.Contains(s.hidden, kindDir(o.value.GetKind())) })
+	return requireEach(ctx, c, unseen, func(e wire.ConfigEntry) acl.Right {
 		kind, _ := configentry.Lookup(e.GetKind()) // it is writable
 		return endpoint.EntryPermission(kind.Read, acl.Read, e.GetName())
 	})

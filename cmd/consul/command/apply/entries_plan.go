@@ -3,25 +3,23 @@ package apply
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/consul/api"
 
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/actors/lib/state/entryplan"
-	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 func keyOf(e wire.ConfigEntry) entryplan.Key { return entryplan.KeyOf(e.GetKind(), e.GetName()) }
 
-func (s *entrySection) plan(_ context.Context, p *plan) error {
+func (s *entrySection) plan(ctx context.Context, p *plan) error {
 	local := entryplan.Set{}
 	for _, o := range s.cluster.byPath {
 		local[keyOf(o.value)] = o.value
@@ -36,24 +34,22 @@ func (s *entrySection) plan(_ context.Context, p *plan) error {
 	manages := func(o *entryObject) bool { return s.kinds[o.value.GetKind()] && p.has(o.path) }
 	changes := entryplan.Set{}
 	for _, c := range s.compare(p, manages, showContent) {
-		if changes[keyOf(c.object().value)] = nil; c.next != nil {
-			changes[keyOf(c.next.value)] = c.next.value
-		}
+		changes[keyOf(c.object().value)] = valueOf(c.next)
 	}
 	if len(changes) == 0 || len(p.problems) > known {
 		return nil
 	}
 	planned := entryplan.New(view, local, local.With(changes), entryplan.Options{AsClient: true})
 	if rejected, ok := errors.AsType[*entryplan.Rejection](planned.Err); ok {
-		return s.objectOf(rejected.Key).fail(rejected.Err)
-	}
-	for _, r := range planned.Writes { // after an interruption, only the source can repair a temporary version
-		if o := s.objectOf(keyOf(r.Entry)); o.file == nil && !(p.prune && s.kinds[r.Entry.GetKind()] && p.has(o.path)) {
-			return errUnmanaged(r.Entry)
+		err := rejected.Err
+		if len(s.hidden) > 0 {
+			err = fmt.Errorf("%w\nThe cause may be an entry that ACLs hide from the token: %s", err, strings.Join(s.hidden, ", "))
 		}
+		return s.objectOf(rejected.Key).fail(err)
 	}
-	p.steps = append(p.steps, s.steps(p.cluster, planned.Writes)...)
-	return nil
+	steps := s.steps(p.cluster, planned.Writes)
+	p.steps = append(p.steps, steps...)
+	return cmp.Or(s.checkTemporary(p, steps, manages), s.checkProxyDefaults(ctx, p.cluster, local, planned.Writes))
 }
 
 // objectOf returns the object that an error about an entry should name.
@@ -62,68 +58,52 @@ func (s *entrySection) objectOf(key entryplan.Key) *entryObject {
 	return cmp.Or(s.source.get(path), s.cluster.get(path), &entryObject{path: path})
 }
 
-func errUnmanaged(e wire.ConfigEntry) error {
-	if e.GetKind() == api.MeshConfig {
-		return fmt.Errorf("MutualTLSMode = \"permissive\" needs AllowEnablingPermissiveMutualTLS = true in %s; add that entry to the source", entryPath(e))
-	}
-	return fmt.Errorf("these config entries can only be changed safely with a temporary change to %s, which the source does not manage; "+
-		"add it with `consul export -only %[1]s`, or apply the changes separately", entryPath(e))
-}
-
-// steps returns a step for each planned write. An entry may be written several times, and each write needs the previous one's index.
-func (s *entrySection) steps(c *cluster, requests []*wire.ConfigEntryRequest) (steps []step) {
-	last, exists, indexes := map[entryplan.Key]int{}, map[entryplan.Key]bool{}, map[entryplan.Key]uint64{}
-	for i, r := range requests {
-		key, was := keyOf(r.Entry), s.cluster.get(entryPath(r.Entry))
-		last[key], exists[key], indexes[key] = i, was != nil, was.modifyIndex()
-	}
-	for i, r := range requests {
-		key := keyOf(r.Entry)
-		w := write{sign: cli.Changed, path: entryPath(r.Entry), temporary: i < last[key]}
-		if r.Op == wire.ConfigEntryDelete {
-			w.sign = cli.Removed
-		} else if !exists[key] {
-			w.sign = cli.Added
+// checkTemporary returns an error if a temporary version of an entry could stay for good, and otherwise announces it. After an
+// interruption, only the source can repair the entry. And a hidden entry could make the servers reject a later write.
+func (s *entrySection) checkTemporary(p *plan, steps []step, manages func(*entryObject) bool) error {
+	announced := map[string]bool{}
+	for _, step := range steps {
+		w := step.writes[0]
+		if !w.temporary || announced[w.path] {
+			continue
 		}
-		exists[key] = w.sign != cli.Removed
-		steps = append(steps, rehearsed([]write{w}, func(ctx context.Context, rehearsal bool) (err error) {
-			if rehearsal {
-				_, err = c.writeEntry(ctx, r, noIndex)
-			} else if err = casError(c.writeEntry(ctx, r, indexes[key])); err == nil && w.temporary {
-				indexes[key], err = c.indexAfter(ctx, r)
-			}
-			return s.objectOf(key).fail(err)
-		}))
+		problem := "these config entries can only be changed with a temporary change to " + w.path
+		stored := s.cluster.get(w.path)
+		switch {
+		case s.source.get(w.path) == nil && (!p.prune || stored == nil || !manages(stored)):
+			return fmt.Errorf("%s, which is not among the selected files; add it, or apply the changes separately", problem)
+		case len(s.hidden) > 0:
+			return fmt.Errorf("%s, and ACLs hide entries that may depend on it; use a token that can read all of %s", problem, strings.Join(s.hidden, ", "))
+		}
+		announced[w.path] = true
+		p.notes = append(p.notes, "The change needs a temporary version of "+w.path)
 	}
-	return steps
+	return nil
 }
 
-func (c *cluster) writeEntry(ctx context.Context, r *wire.ConfigEntryRequest, index uint64) (written bool, err error) {
-	datacenter := c.datacenterOf(r.Entry.GetKind())
-	if r.Op == wire.ConfigEntryDelete {
-		written, _, err = c.ConfigEntries().DeleteCAS(r.Entry.GetKind(), r.Entry.GetName(), index, writeOptions(ctx, datacenter))
-		return written, err
+// checkProxyDefaults returns an error if a Consul 1.16 server would reject a write of proxy-defaults. That version validates the entry as
+// if it had no protocol.
+func (s *entrySection) checkProxyDefaults(ctx context.Context, c *cluster, local entryplan.Set, writes []*wire.ConfigEntryRequest) error {
+	others := maps.Clone(local)
+	for _, r := range writes {
+		key := keyOf(r.Entry)
+		others[key] = r.Entry
+		if key.Kind == api.ProxyDefaults || r.Op == wire.ConfigEntryDelete {
+			delete(others, key)
+		}
+		if key.Kind != api.ProxyDefaults {
+			continue
+		}
+		if names, err := state.InvalidChainsAmong(slices.Collect(maps.Values(others))); err != nil && c.hasServer(ctx, "1.16.") {
+			return s.objectOf(key).fail(fmt.Errorf("Consul 1.16 rejects this write while routing depends on the entry's protocol; "+
+				"first set Protocol in the service-defaults of %s", names))
+		}
 	}
-	body, err := entryDocument(r.Entry)
-	if err == nil {
-		_, err = c.Raw().Write("/v1/config", json.RawMessage(body), &written, writeOptions(withCAS(ctx, index), datacenter))
-	}
-	return written, err
+	return nil
 }
 
-// indexAfter returns an entry's index after a write. It returns 0 if another client has changed the entry since, so that the next write
-// fails.
-func (c *cluster) indexAfter(ctx context.Context, r *wire.ConfigEntryRequest) (uint64, error) {
-	stored, _, err := c.ConfigEntries().Get(r.Entry.GetKind(), r.Entry.GetName(), c.query(ctx, c.datacenterOf(r.Entry.GetKind())))
-	if hasStatus(err, http.StatusNotFound) || err == nil && r.Op == wire.ConfigEntryDelete {
-		return 0, nil
-	} else if err != nil {
-		return 0, err
-	}
-	now, errNow := newEntry(stored)
-	written, errWritten := newEntry(r.Entry)
-	if err := errors.Join(errNow, errWritten); err != nil || now.content != written.content {
-		return 0, err
-	}
-	return now.index, nil
+// hasServer reports whether the token can see a server whose version has a prefix, in the datacenter that owns config entries.
+func (c *cluster) hasServer(ctx context.Context, version string) bool {
+	servers, _, _ := c.Catalog().Service("consul", "", c.query(ctx, c.primary))
+	return slices.ContainsFunc(servers, func(s *api.CatalogService) bool { return strings.HasPrefix(s.ServiceMeta["version"], version) })
 }

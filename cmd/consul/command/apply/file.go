@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"github.com/actor-consul/consul/actors/lib/rules/unknownfield"
-	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/cmd/consul/command/kv"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/keyname"
 	"github.com/actor-consul/consul/messages/lazyregexp"
@@ -27,6 +27,8 @@ type file struct {
 	terms []config.Term // set by parse
 }
 
+func (f *file) isSnapshot() bool { return f.root == nil }
+
 func (f *file) read() ([]byte, error) {
 	in, err := f.root.OpenFile(f.path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a named pipe must not block
 	if failed, ok := errors.AsType[*os.PathError](err); ok {
@@ -40,8 +42,8 @@ func (f *file) read() ([]byte, error) {
 		return nil, err
 	case !info.Mode().IsRegular():
 		return nil, errors.New("not a regular file; replace it with a copy of its target")
-	case info.Size() > cli.MaxOperand:
-		return nil, fmt.Errorf("the file is larger than %d MiB; split it", cli.MaxOperand>>20)
+	case info.Size() > kv.MaxImport:
+		return nil, fmt.Errorf("the file is larger than %d MiB; split it", kv.MaxImport>>20)
 	}
 	return io.ReadAll(in)
 }

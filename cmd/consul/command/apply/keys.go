@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -23,17 +24,23 @@ import (
 type keySection struct {
 	sides[*api.KVPair]
 	managed map[string]bool // the first-level prefixes that the source has, such as "shop/"
+	ignored map[string]bool // the paths of the files that look like an editor's
 }
 
 type keyObject = object[*api.KVPair]
 
 func newKey(pair *api.KVPair) *keyObject {
 	o := &keyObject{value: pair, path: keysDir + pair.Key, content: strconv.FormatUint(pair.Flags, 10) + " " + string(pair.Value), index: pair.ModifyIndex}
-	if pair.Session != "" {
+	if isSemaphore(pair) {
+		o.kept = "it belongs to a semaphore"
+	} else if pair.Session != "" {
 		o.kept = "it is locked"
 	}
 	return o
 }
+
+// isSemaphore reports whether a key belongs to a semaphore. The key that lists its holders has no lock, but changing it evicts them.
+func isSemaphore(pair *api.KVPair) bool { return pair.Flags == api.SemaphoreFlagValue }
 
 func showKey(o *keyObject) string {
 	text := string(o.value.Value)
@@ -66,9 +73,6 @@ func (s *keySection) records() []wire.MessageType { return []wire.MessageType{wi
 func (s *keySection) isEmpty() bool               { return s.sides.isEmpty() && len(s.managed) == 0 }
 
 func (s *keySection) manage(key string) {
-	if s.managed == nil {
-		s.managed = map[string]bool{}
-	}
 	if prefix := firstLevel(key); prefix != "" {
 		s.managed[prefix] = true
 	}
@@ -86,8 +90,8 @@ func (s *keySection) offer(pair *api.KVPair, f *file, sc *scope) error {
 	return s.source.declare(o, f)
 }
 
-// loadDirectory handles a first-level directory without keys. It may be a submodule that is not checked out, so only a .gitkeep in it
-// lets -prune delete its keys.
+// loadDirectory handles a first-level directory without keys. Git does not store an empty directory, so only a .gitkeep in it lets
+// -prune delete its keys.
 func (s *keySection) loadDirectory(f *file, sc *scope) error {
 	prefix := strings.TrimPrefix(f.path+"/", keysDir)
 	if !sc.prune || prefix == "" || prefix != firstLevel(prefix) || !sc.has(f.path+"/") {
@@ -118,6 +122,9 @@ func (s *keySection) load(f *file, sc *scope) error {
 		return err
 	}
 	pairs, err := kv.Parse(data, prefix)
+	if errors.Is(err, kv.ErrNoTree) {
+		return errors.New("the file has no object with keys; write {} if there are none")
+	}
 	for i := 0; i < len(pairs) && err == nil; i++ {
 		err = s.offer(pairs[i], f, sc)
 	}
@@ -130,7 +137,11 @@ func (s *keySection) load(f *file, sc *scope) error {
 func (s *keySection) restore(f *file, view *state.View, sc *scope) error {
 	_, entries := view.KVSList(nil, "")
 	for _, e := range entries {
-		if err := s.offer(&api.KVPair{Key: e.Key, Flags: e.Flags, Value: e.Value, Session: e.Session}, f, sc); err != nil {
+		pair := &api.KVPair{Key: e.Key, Flags: e.Flags, Value: e.Value}
+		if isSemaphore(pair) {
+			continue
+		}
+		if err := s.offer(pair, f, sc); err != nil {
 			return f.fail(err)
 		}
 	}
@@ -138,19 +149,23 @@ func (s *keySection) restore(f *file, view *state.View, sc *scope) error {
 }
 
 func (s *keySection) plan(_ context.Context, p *plan) error {
-	for _, next := range s.source.sorted() {
-		if was := s.cluster.get(next.path); next.kept != "" && was != nil && was.kept != "" && was.content != next.content {
-			p.notes = append(p.notes, fmt.Sprintf("Keeping %s: its value belongs to the holder of its lock", was.path))
+	for _, was := range s.cluster.sorted() {
+		switch next := s.source.get(was.path); {
+		case next == nil && s.ignored[was.path]:
+			was.kept = "files with its name are ignored, so put it into a .kv.json file"
+		case next == nil || was.kept == "" || next.content == was.content:
+		case next.file.isSnapshot() || isSemaphore(was.value):
+			p.notes = append(p.notes, fmt.Sprintf("Keeping %s: %s", was.path, was.kept))
 			next.content = was.content
+		default:
+			p.notes = append(p.notes, fmt.Sprintf("%s is locked, and its holder may have written its value", was.path))
 		}
 	}
 	changes := s.compare(p, func(o *keyObject) bool { return s.managed[firstLevel(o.value.Key)] && p.has(o.path) }, showKey)
 	slices.SortStableFunc(changes, deletionsLast)
 	pairs := make([]*api.KVPair, len(changes))
 	for i, c := range changes {
-		if pairs[i] = (&api.KVPair{Key: c.object().value.Key}); c.next != nil {
-			pairs[i] = c.next.value
-		}
+		pairs[i] = cmp.Or(valueOf(c.next), &api.KVPair{Key: c.object().value.Key})
 	}
 	for batch := range kv.Batches(pairs) {
 		some := changes[:len(batch)]

@@ -15,7 +15,7 @@ const maxKeyPath = 150
 
 // export writes each key to its own file if it can. The others go into a .kv.json for their first-level prefix, or into kv/.kv.json.
 func (s *keySection) export(e *export, sc *scope) {
-	keys := slices.DeleteFunc(s.cluster.sorted(), func(o *keyObject) bool { return !sc.selects(o.path) })
+	keys := slices.DeleteFunc(s.cluster.sorted(), func(o *keyObject) bool { return isSemaphore(o.value) || !sc.selects(o.path) })
 	names := keyNames{spellings: map[string]string{}, ambiguous: map[string]bool{}}
 	for _, o := range keys {
 		names.add(o.value.Key)
@@ -39,12 +39,13 @@ func (s *keySection) export(e *export, sc *scope) {
 	for name, entries := range imports {
 		e.files[name] = cli.ToJSON(entries) + "\n"
 	}
-	if e.objects += len(keys); locked > 0 {
+	e.objects += len(keys)
+	if locked > 0 {
 		e.notes = append(e.notes, "Exported "+plural.Count(locked, "locked key")+" without the lock. Delete the files of keys that applications write.")
 	}
 }
 
-// keyNames finds the keys that would collide in a file system: those that differ only in case, or are also a directory.
+// keyNames finds the keys that would collide in a file system, because they differ only in case, or are also a directory.
 type keyNames struct {
 	spellings map[string]string // by the lower-case path; a directory ends in a slash
 	ambiguous map[string]bool

@@ -34,11 +34,16 @@ func (s *keySection) lists(sc *scope) (lists []*keyList) {
 		}
 	}
 	for _, only := range sc.only {
-		key, _ := strings.CutPrefix(only, keysDir)
-		if root := firstLevel(key); key == only || sc.has(keysDir) || !sc.exports && (!sc.prune || !roots[root] || sc.has(keysDir+root)) {
+		key, isKey := strings.CutPrefix(only, keysDir)
+		root := firstLevel(key)
+		if sc.exports {
+			root = ""
+		}
+		if !isKey || !roots[root] || sc.needsAll(keysDir+root) || !sc.needsAll(only) {
 			continue
 		}
-		if lists = append(lists, &keyList{prefix: strings.TrimSuffix(key, "/") + "/", whole: true}); !strings.HasSuffix(key, "/") {
+		lists = append(lists, &keyList{prefix: strings.TrimSuffix(key, "/") + "/", whole: true})
+		if !strings.HasSuffix(key, "/") {
 			lists = append(lists, &keyList{prefix: key})
 		}
 	}
@@ -64,16 +69,22 @@ func shorten(prefix string, fits func(string) bool) string {
 	return prefix
 }
 
+func (l *keyList) read(ctx context.Context, c *cluster) error {
+	pairs, meta, err := c.KV().List(shorten(l.prefix, kv.FitsInURL), c.query(ctx, ""))
+	if err == nil {
+		l.pairs, l.filtered = pairs, meta.ResultsFilteredByACLs
+	}
+	return err
+}
+
+// maxLists is the number of requests above which reading all keys is likely to be faster.
+const maxLists = 256
+
 func (s *keySection) read(ctx context.Context, c *cluster, sc *scope) error {
-	lists := s.lists(sc)
-	err := each(ctx, c.progress, "Reading keys", lists, func(ctx context.Context, _ int, l *keyList) error {
-		pairs, meta, err := c.KV().List(shorten(l.prefix, kv.FitsInURL), c.query(ctx, ""))
-		if err == nil {
-			l.pairs, l.filtered = pairs, meta.ResultsFilteredByACLs
-		}
-		return err
-	})
-	if err != nil {
+	lists, all := s.lists(sc), new(keyList)
+	if len(lists) > maxLists && all.read(ctx, c) == nil && !all.filtered {
+		lists = []*keyList{all}
+	} else if err := each(ctx, c.progress, "Reading keys", lists, func(ctx context.Context, _ int, l *keyList) error { return l.read(ctx, c) }); err != nil {
 		return err
 	}
 	filtered := false
@@ -96,7 +107,7 @@ func (s *keySection) read(ctx context.Context, c *cluster, sc *scope) error {
 // checkNames returns an error if the agent's JSON has replaced invalid bytes in a key that the command would export or delete.
 func (s *keySection) checkNames(ctx context.Context, c *cluster, sc *scope) error {
 	for _, o := range s.cluster.byPath {
-		if sc.needsAll(o.path) && kv.IsGarbled(c.Client, o.value, c.query(ctx, "")) {
+		if (sc.exports || s.managed[firstLevel(o.value.Key)]) && sc.needsAll(o.path) && kv.IsGarbled(c.Client, o.value, c.query(ctx, "")) {
 			return fmt.Errorf("the key %+q is not valid UTF-8, so JSON cannot hold it; delete it, or select other keys with -only", o.value.Key)
 		}
 	}

@@ -47,7 +47,9 @@ type section interface {
 // allSections returns empty sections, in the order of their writes. ACLs come first, so that a new restriction applies before the data
 // that it protects exists.
 func allSections() []section {
-	return []section{new(aclSection), new(entrySection), new(keySection), new(nodeSection), new(querySection)}
+	return []section{
+		new(aclSection), &entrySection{kinds: map[string]bool{}}, &keySection{managed: map[string]bool{}, ignored: map[string]bool{}}, new(nodeSection), new(querySection),
+	}
 }
 
 func sectionOf(sections []section, path string) section {
@@ -70,7 +72,7 @@ func canonical(path string) string {
 var (
 	// ignoredName matches the files of Git, editors and file managers.
 	ignoredName = lazyregexp.New(`(?i)^(\.git(ignore|attributes|keep|modules|hub|lab-ci\.yml)?|\.(ds_store|idea|vscode|editorconfig)|thumbs\.db|desktop\.ini|` +
-		`.*(~|\.orig|\.bak)|\..*\.sw[a-p]|#.*#|\.[#_].*)$`)
+		`.*(~|\.orig|\.rej|\.bak|\.swp|:zone\.identifier)|\..*\.sw[a-p]|#.*#|\.[#_].*)$`)
 	portableName = lazyregexp.New(`^[\w.@+=,-]{0,99}[\w@+=,-]$`)
 	windowsName  = lazyregexp.New(`(?i)^(con|prn|aux|nul|com\d|lpt\d)(\.|$)`)
 	unsafeByte   = lazyregexp.New(`[^\w-]`)

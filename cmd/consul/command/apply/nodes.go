@@ -21,7 +21,7 @@ import (
 type nodeSection struct {
 	sides[*catalogItem]
 	listed wire.Nodes      // all nodes that the token can see
-	agents map[string]bool // by canonical path
+	agents map[string]bool // the nodes of agents and controllers, by canonical path
 }
 
 // catalogItem is a node, or a service or check on it, in the form of a transaction's result.
@@ -46,17 +46,29 @@ type nodeFile struct {
 // esmCheckID is the check that consul-esm adds to the nodes that it probes.
 const esmCheckID = "externalNodeHealth"
 
-func servicePath(node, id string) string { return nodesDir + node + "/services/" + id }
+// nodePath escapes slashes, so that no node has the path of another node's service.
+func nodePath(node string) string { return nodesDir + strings.ReplaceAll(node, "/", "%2F") }
+
+// isSynced reports whether a controller registers a node, as consul-k8s and consul-ecs do for their workloads.
+func isSynced(n *wire.Node) bool {
+	return n.Meta["synthetic-node"] == "true" || n.Meta["external-source"] == "kubernetes"
+}
+
+// fileOf returns the fields of a node's file.
+func fileOf(n *wire.Node) *nodeFile {
+	return &nodeFile{ID: n.ID, Node: n.Node, Address: n.Address, TaggedAddresses: n.TaggedAddresses, NodeMeta: n.Meta, Locality: n.Locality}
+}
+
+func servicePath(node, id string) string { return nodePath(node) + "/services/" + id }
 
 // newCatalogObject returns the object for a node, service or check. Its value omits what the servers derive.
 func newCatalogObject(node string, r wire.TxnResult) *catalogObject {
 	o := &catalogObject{value: &catalogItem{node: node}}
 	switch {
 	case r.Node != nil:
-		n := r.Node
-		o.value.Node = &wire.Node{ID: n.ID, Node: n.Node, Address: n.Address, Datacenter: n.Datacenter, TaggedAddresses: n.TaggedAddresses, Meta: n.Meta, Locality: n.Locality}
-		o.path, o.index = nodesDir+node, n.ModifyIndex
-		o.content = document(nodeFile{ID: n.ID, Address: n.Address, TaggedAddresses: n.TaggedAddresses, NodeMeta: n.Meta, Locality: n.Locality})
+		unnamed := fileOf(r.Node)
+		unnamed.Node = "" // the servers ignore a change of its case
+		o.value.Node, o.path, o.index, o.content = r.Node, nodePath(node), r.Node.ModifyIndex, document(unnamed)
 	case r.Service != nil:
 		s := *r.Service
 		s.ID, s.RaftIndex, s.TaggedAddresses = cmp.Or(s.ID, s.Service), wire.RaftIndex{}, maps.Clone(s.TaggedAddresses)
@@ -69,7 +81,7 @@ func newCatalogObject(node string, r wire.TxnResult) *catalogObject {
 	default:
 		c := r.Check
 		declared := wire.HealthCheck{CheckID: cmp.Or(c.CheckID, c.Name), Name: c.Name, Notes: c.Notes, ServiceID: c.ServiceID, Definition: c.Definition}
-		o.path, o.index, o.content = nodesDir+node+"/checks/"+declared.CheckID, c.ModifyIndex, document(&declared)
+		o.path, o.index, o.content = nodePath(node)+"/checks/"+declared.CheckID, c.ModifyIndex, document(&declared)
 		declared.Status, declared.Output = c.Status, c.Output // a monitor changes them, so they are not compared
 		o.value.Check = &declared
 	}
@@ -98,7 +110,7 @@ func (s *nodeSection) records() []wire.MessageType {
 }
 
 func (s *nodeSection) offer(n *wire.Node, services []*wire.NodeService, checks wire.HealthChecks, f *file, sc *scope) (err error) {
-	if sc.selects(nodesDir+n.Node, f.path) {
+	if sc.selects(nodePath(n.Node), f.path) {
 		for _, o := range objectsOf(n, services, checks) {
 			err = cmp.Or(err, s.source.declare(o, f))
 		}
@@ -127,7 +139,7 @@ func (s *nodeSection) load(f *file, sc *scope) error {
 func (s *nodeSection) restore(f *file, view *state.View, sc *scope) (err error) {
 	_, nodes := view.Nodes(nil, nil)
 	for _, n := range nodes {
-		if _, checks := view.NodeChecks(nil, n.Node); !slices.ContainsFunc(checks, isSerfCheck) {
+		if _, checks := view.NodeChecks(nil, n.Node); !slices.ContainsFunc(checks, isSerfCheck) && !isSynced(n) {
 			_, list := view.NodeServiceList(nil, n.Node)
 			elsewhere := *n
 			elsewhere.Datacenter = ""
@@ -161,10 +173,15 @@ func (s *nodeSection) read(ctx context.Context, c *cluster, sc *scope) error {
 	}
 	s.agents = map[string]bool{}
 	for _, check := range serfChecks {
-		s.agents[canonical(nodesDir+check.Node)] = true
+		s.agents[canonical(nodePath(check.Node))] = true
+	}
+	for _, n := range s.listed {
+		if isSynced(n) {
+			s.agents[canonical(nodePath(n.Node))] = true
+		}
 	}
 	external := slices.DeleteFunc(slices.Clone(s.listed), func(n *wire.Node) bool {
-		return s.agents[canonical(nodesDir+n.Node)] || s.source.get(nodesDir+n.Node) == nil && !sc.needsAll(nodesDir+n.Node)
+		return s.agents[canonical(nodePath(n.Node))] || s.source.get(nodePath(n.Node)) == nil && !sc.needsAll(nodePath(n.Node))
 	})
 	reads := make([]nodeRead, len(external))
 	err = each(ctx, c.progress, "Reading nodes", external, func(ctx context.Context, i int, n *wire.Node) error { return reads[i].read(ctx, c, n.Node) })
@@ -173,7 +190,7 @@ func (s *nodeSection) read(ctx context.Context, c *cluster, sc *scope) error {
 	}
 	for i, r := range reads {
 		if filtered = filtered || r.filtered; r.filtered && (sc.prune || sc.exports) {
-			return errHidden(nodesDir + external[i].Node)
+			return errHidden(nodePath(external[i].Node))
 		}
 		for _, o := range objectsOf(external[i], r.Services, r.checks) {
 			s.cluster.put(o)
@@ -195,6 +212,9 @@ func (r *nodeRead) read(ctx context.Context, c *cluster, node string) error {
 	if err != nil {
 		return err
 	}
+	if r.Node == nil || !identity.Equal(r.Node.Node, node) {
+		return fmt.Errorf("the node %q is gone, or its name does not fit into a URL; run the command again, or select other nodes with -only", node)
+	}
 	checks, err := c.Raw().Query("/v1/health/node/"+node, &r.checks, c.query(ctx, ""))
 	if err == nil {
 		r.filtered = services.ResultsFilteredByACLs || checks.ResultsFilteredByACLs
@@ -207,8 +227,7 @@ func (s *nodeSection) export(e *export, sc *scope) {
 	for _, o := range s.cluster.sorted() { // a node precedes its services and checks
 		switch item, f := o.value, files[identity.Fold(o.value.node)]; {
 		case item.Node != nil && sc.selects(o.path):
-			n := item.Node
-			files[identity.Fold(n.Node)] = &nodeFile{ID: n.ID, Node: n.Node, Address: n.Address, TaggedAddresses: n.TaggedAddresses, NodeMeta: n.Meta, Locality: n.Locality}
+			files[identity.Fold(item.node)] = fileOf(item.Node)
 		case item.Service != nil:
 			f.Services = append(f.Services, item.Service)
 			e.objects++

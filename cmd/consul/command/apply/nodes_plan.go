@@ -35,8 +35,14 @@ func (s *nodeSection) plan(_ context.Context, p *plan) error {
 		switch {
 		case item.Node != nil:
 			err = s.checkNode(item.Node, owners)
+		case item.Service != nil && item.Service.Service == "":
+			err = errors.New("the service has no name; set Service")
 		case item.Service != nil:
 			err = cmp.Or(definition.PortRange(item.Service), wire.ValidateWeights(item.Service.Weights), wire.ValidateServiceMeta(item.Service.Kind, item.Service.Meta))
+		case item.Check.CheckID == "":
+			err = errors.New("the check has no name; set CheckID or Name")
+		case item.Check.Status != "" && !wire.ValidStatus(item.Check.Status):
+			err = fmt.Errorf("invalid Status %q; use passing, warning or critical", item.Check.Status)
 		case was != nil:
 			item.Check.Status, item.Check.Output = was.value.Check.Status, was.value.Check.Output
 		}
@@ -51,36 +57,35 @@ func (s *nodeSection) plan(_ context.Context, p *plan) error {
 		p.problems.add(o.fail(s.checkService(o.value, p.prune)))
 	}
 	manages := func(o *catalogObject) bool {
-		return s.source.get(nodesDir+o.value.node) != nil || p.has(nodesDir+o.value.node)
+		return s.source.get(nodePath(o.value.node)) != nil || p.has(nodePath(o.value.node))
 	}
-	byNode := map[string][]catalogChange{}
-	changes := s.compare(p, manages, showContent)
-	for _, c := range changes {
-		node := identity.Fold(c.object().value.node)
+	kept, deleted := map[string][]catalogChange{}, map[string][]catalogChange{}
+	for _, c := range s.compare(p, manages, showContent) {
+		byNode, node := kept, identity.Fold(c.object().value.node)
+		if c.next == nil {
+			byNode = deleted
+		}
 		byNode[node] = append(byNode[node], c)
 	}
-	var deletions []step
-	for _, node := range slices.Sorted(maps.Keys(byNode)) {
-		slices.SortStableFunc(byNode[node], compareCatalogChanges)
-		for some := range slices.Chunk(byNode[node], maxCatalogOps) {
-			step := rehearsed(writesOf(some), func(ctx context.Context, rehearsal bool) error { return p.cluster.writeCatalog(ctx, some, rehearsal) })
-			if some[0].next == nil { // a service that moves must not be missing on both nodes
-				deletions = append(deletions, step)
-			} else {
-				p.steps = append(p.steps, step)
+	for _, byNode := range []map[string][]catalogChange{kept, deleted} { // a service that moves must not be missing on both nodes
+		for _, node := range slices.Sorted(maps.Keys(byNode)) {
+			slices.SortStableFunc(byNode[node], compareCatalogChanges)
+			for some := range slices.Chunk(byNode[node], maxCatalogOps) {
+				p.steps = append(p.steps, rehearsed(writesOf(some), func(ctx context.Context, rehearsal bool) error {
+					return p.cluster.writeCatalog(ctx, some, rehearsal)
+				}))
 			}
 		}
 	}
-	p.steps = append(p.steps, deletions...)
 	return nil
 }
 
-// checkNode returns an error if writing a node would change another one, or an agent's.
+// checkNode returns an error if writing a node would replace another node, or change an agent's.
 func (s *nodeSection) checkNode(n *wire.Node, owners map[string]string) error {
 	id := strings.ToLower(n.ID)
 	switch owner, taken := owners[id]; {
-	case s.agents[canonical(nodesDir+n.Node)]:
-		return errors.New("the node belongs to an agent, which would undo any change; put its services into the agent's configuration")
+	case s.agents[canonical(nodePath(n.Node))]:
+		return errors.New("the node belongs to an agent or a controller, which would undo any change; register its services there")
 	case id != "" && taken && !identity.Equal(owner, n.Node):
 		return fmt.Errorf("the ID %q belongs to the node %s, which would be replaced; change or remove the ID", n.ID, owner)
 	case n.Datacenter != "" && len(s.listed) > 0 && !strings.EqualFold(n.Datacenter, s.listed[0].Datacenter):
@@ -101,7 +106,7 @@ func (s *nodeSection) checkService(item *catalogItem, prune bool) error {
 	return nil
 }
 
-// compareCatalogChanges orders the changes of one node: the node, and each service followed by its checks. Deletions come last, in reverse.
+// compareCatalogChanges orders the changes of one node: the node, and each service followed by its checks. Deletions are in reverse.
 func compareCatalogChanges(a, b catalogChange) int {
 	position := func(c catalogChange) string {
 		switch item := c.object().value; {
@@ -113,14 +118,10 @@ func compareCatalogChanges(a, b catalogChange) int {
 			return "0"
 		}
 	}
-	switch {
-	case a.next == nil && b.next == nil:
-		return strings.Compare(position(b), position(a))
-	case a.next == nil || b.next == nil:
-		return deletionsLast(a, b)
-	default:
-		return strings.Compare(position(a), position(b))
+	if a.next == nil {
+		a, b = b, a
 	}
+	return strings.Compare(position(a), position(b))
 }
 
 // registration returns a request that writes only this item.

@@ -30,6 +30,14 @@ func (o *object[T]) modifyIndex() uint64 {
 	return o.index
 }
 
+// valueOf returns an object's value, or nil for a missing object.
+func valueOf[T any](o *object[T]) (value T) {
+	if o == nil {
+		return value
+	}
+	return o.value
+}
+
 // fail returns an error with the object's path, file and line. It returns nil for nil.
 func (o *object[T]) fail(err error) error {
 	switch {

@@ -118,6 +118,8 @@ func prepareQuery(next, was *queryObject) error {
 	switch {
 	case was != nil && was.content == next.content:
 		return nil
+	case was != nil && was.kept != "":
+		return errors.New("the query with this name is bound to a session; choose another name")
 	case was != nil && *was.value.Token == wire.RedactedToken:
 		return errors.New(`the query has a token that ACLs hide, so it can only be compared or changed with acl = "write"`)
 	}
@@ -135,8 +137,7 @@ func (q declaredQuery) request(id string) *wire.PreparedQuery {
 // writeQuery reads the query's index immediately before it writes, because the API has no check-and-set for queries.
 func (c *cluster) writeQuery(ctx context.Context, change change[declaredQuery]) error {
 	if change.was == nil { // the servers reject a name that is taken
-		post := adjusted(ctx, func(r *http.Request) { r.Method = http.MethodPost })
-		_, err := c.Raw().Write(queryAPI, change.next.value.request(""), nil, writeOptions(post, ""))
+		_, err := c.Raw().Write(queryAPI, change.next.value.request(""), nil, writeOptions(asPOST(ctx), ""))
 		return err
 	}
 	id := change.was.value.ID

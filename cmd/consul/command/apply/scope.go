@@ -61,7 +61,7 @@ func (sc *scope) selects(paths ...string) (selected bool) {
 func (sc *scope) checkMatched(where string) error {
 	for _, only := range sc.only {
 		if !sc.matched[only] {
-			return fmt.Errorf("-only %s selects nothing in %s; check the path", only, where)
+			return fmt.Errorf("-only %s selects nothing in %s; check the path, or omit it if its objects are gone", only, where)
 		}
 	}
 	return nil

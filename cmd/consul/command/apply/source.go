@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/actor-consul/consul/actors/lib/util/textfile"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/command/snapshot"
 	"github.com/actor-consul/consul/messages/wire"
@@ -24,6 +25,8 @@ func loadSource(source string, opener *snapshot.Opener, sc *scope, progress *pro
 		err = loadDirectory(source, sections, sc, progress)
 	case err == nil || source == cli.StandardStream:
 		err = loadSnapshot(source, opener, sections, sc)
+	case errors.Is(err, fs.ErrNotExist):
+		err = fmt.Errorf("%s does not exist; pass a directory from `consul export`, or a snapshot", source)
 	}
 	if err == nil {
 		err = sc.checkMatched(source)
@@ -60,7 +63,7 @@ func loadDirectory(dir string, sections []section, sc *scope, progress *progress
 	}
 	defer root.Close()
 	var all problems
-	files := 0
+	files, keys := 0, sectionOf(sections, keysDir).(*keySection)
 	err = fs.WalkDir(root.FS(), ".", func(path string, entry fs.DirEntry, err error) error {
 		f, s := &file{root: root, path: path, name: filepath.Join(dir, filepath.FromSlash(path))}, sectionOf(sections, path+"/")
 		switch {
@@ -69,11 +72,16 @@ func loadDirectory(dir string, sections []section, sc *scope, progress *progress
 		case err != nil || path == ".":
 			return err
 		case ignoredName().MatchString(entry.Name()):
+			keys.ignored[path] = true
+		case path == incomplete:
+			all.add(f.fail(errors.New("the export was interrupted; empty the directory, and export again")))
 		case s == nil || !entry.IsDir() && path+"/" == s.dir():
 			all.add(f.fail(errors.New("unknown file; " + layoutHint + ", so keep other files outside this directory")))
 		case !sc.touches(s.dir()):
 		case entry.IsDir():
-			if keys, ok := s.(*keySection); ok {
+			if sc.prune && (s != keys || sc.touches(path+"/")) && isMissingSubmodule(f.name) {
+				all.add(f.fail(errors.New("this submodule is not checked out, so -prune would delete its objects; run `git submodule update --init`")))
+			} else if s == keys {
 				all.add(f.fail(keys.loadDirectory(f, sc)))
 			}
 			return nil
@@ -91,6 +99,26 @@ func loadDirectory(dir string, sections []section, sc *scope, progress *progress
 		return fmt.Errorf("%s: %w", dir, err)
 	}
 	return all.err()
+}
+
+// isMissingSubmodule reports whether a directory is empty, and a .gitmodules file above it has its path.
+func isMissingSubmodule(dir string) bool {
+	in, err := os.Open(dir)
+	if err != nil {
+		return false
+	}
+	defer in.Close()
+	if names, _ := in.Readdirnames(1); len(names) > 0 {
+		return false
+	}
+	dir, _ = filepath.Abs(dir)
+	for path := ""; dir != filepath.Dir(dir); {
+		dir, path = filepath.Dir(dir), strings.TrimSuffix(filepath.Base(dir)+"/"+path, "/")
+		if modules, _ := textfile.Read(filepath.Join(dir, ".gitmodules")); strings.Contains(string(textfile.UnixLines(modules)), "path = "+path+"\n") {
+			return true
+		}
+	}
+	return false
 }
 
 // maxProblems limits the errors that one run prints.

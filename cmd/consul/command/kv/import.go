@@ -82,11 +82,11 @@ func (c *kvImportCommand) Run(args []string) int {
 	return c.Failed("The import is incomplete: %d of %d keys are known to be written. Run it again when the error is fixed.", written, len(pairs))
 }
 
-// maxImport limits the input, all of which is held in memory.
-const maxImport = 1 << 30
+// MaxImport limits the input, all of which is held in memory.
+const MaxImport = 1 << 30
 
 func readImport(operand string) ([]byte, error) {
-	data, err := cli.ReadOperandUpTo(operand, maxImport)
+	data, err := cli.ReadOperandUpTo(operand, MaxImport)
 	if err != nil {
 		return nil, err
 	}

@@ -24,6 +24,8 @@ func parseTree(data []byte) ([]*api.KVPair, error) {
 		documents, yamlErr = parseYAMLTrees(data)
 		if e, ok := errors.AsType[*yaml.LoadError](yamlErr); ok && e.Mark.Line == 0 { // the library cannot decode the text
 			yamlErr = fmt.Errorf("%s; save the file as UTF-8 text", e.Message)
+		} else if ok && strings.HasPrefix(e.Message, "unknown anchor") { // the message quotes what may be a password
+			yamlErr = fmt.Errorf("line %d: YAML reads a leading * as an alias, but no anchor has that name; put the value in quotes", e.Mark.Line)
 		} else if ok {
 			yamlErr = fmt.Errorf("line %d: %s", e.Mark.Line, e.Message)
 		}
@@ -33,14 +35,14 @@ func parseTree(data []byte) ([]*api.KVPair, error) {
 		case yamlErr != nil:
 			return nil, yamlErr
 		case len(documents) == 0:
-			return nil, errNoTree
+			return nil, ErrNoTree
 		}
 	}
 	t := keyTree{known: map[string]bool{}}
 	for _, document := range documents {
 		object, isObject := document.(map[string]any)
 		if !isObject {
-			return nil, errNoTree
+			return nil, ErrNoTree
 		}
 		if err := checkIsSettings(object); err != nil {
 			return nil, err
@@ -52,7 +54,8 @@ func parseTree(data []byte) ([]*api.KVPair, error) {
 	return t.pairs, nil
 }
 
-var errNoTree = errors.New(`the input is neither an object nor the output of "consul kv export"; to read a file, use @FILE`)
+// ErrNoTree is returned for input that has no object at its top level.
+var ErrNoTree = errors.New(`the input is neither an object nor the output of "consul kv export"; to read a file, use @FILE`)
 
 func parseJSONTree(data []byte) (any, error) {
 	decoder := json.NewDecoder(bytes.NewReader(data))

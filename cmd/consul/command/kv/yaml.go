@@ -36,8 +36,9 @@ func parseYAMLTrees(data []byte) ([]any, error) {
 		if err := checkNothingDropped(root); err != nil {
 			return nil, err
 		}
-		var checked any // the library rejects aliases that are circular or would fill the memory
-		if err := node.Decode(&checked); err != nil {
+		// The library rejects aliases that are circular or would fill the memory. Its check for repeated names takes quadratic time.
+		var checked any
+		if err := node.Load(&checked, yaml.WithUniqueKeys(false)); err != nil {
 			return nil, err
 		}
 		document, err := fromYAML(root)

@@ -3,6 +3,7 @@ package apply_test
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -72,9 +73,15 @@ func TestErrorsPrecedeTheFirstWrite(t *testing.T) {
 		{"config/a.hcl", httpDefaults + router, `a.hcl:4: "Kind" is already set in line 1`},
 		{"config/a.hcl", router, "a.hcl:1: config/service-router/web: discovery chain \"web\" uses a protocol \"tcp\""},
 		{"config/a.hcl", "Kind = \"service-intentions\"\nName = \"a\"\nSources {\nName = \"b\"\nAction = \"alow\"\n}", "a.hcl:5: config/service-intentions/a: Sources[0].Action must be"},
-		{"config/a.hcl", httpDefaults + `MutualTLSMode = "permissive"`, "needs AllowEnablingPermissiveMutualTLS = true"},
+		{"config/a.hcl", httpDefaults + `MutualTLSMode = "permissive"`, "a.hcl:4: config/service-defaults/web: cannot set MutualTLSMode=permissive"},
 		{"kv/shop.kv.yaml", "a: 1\nport: 2", "kv/shop/port is also defined in "},
 		{"kv/b.kv.yaml", "a: 1\nb: [", "b.kv.yaml: line "},
+		{"kv/b.kv.yaml", "# none", "b.kv.yaml: the file has no object with keys"},
+		{"kv/b.kv.yaml", "a: *secret", "line 1: YAML reads a leading * as an alias"},
+		{"config/a.json", "// mesh\n{}", "a.json:1: invalid JSON"},
+		{"EXPORT-INCOMPLETE", "", "the export was interrupted"},
+		{"nodes/a.json", `{"Address": "a", "Service": {}}`, "the service has no name"},
+		{"nodes/a.json", `{"Address": "a", "Check": {"Name": "c", "Status": "pasing"}}`, `invalid Status "pasing"`},
 		{"kv/large", strings.Repeat("x", 600<<10), "kv/large: Unexpected response code: 413"},
 		{"acl/policies/a.hcl", "\nkey \"a\" { policy = \"raed\" }", "at line 2"},
 		{"acl/policies/global-management.hcl", `acl = "read"`, "a built-in policy cannot be changed"},
@@ -147,6 +154,7 @@ func TestTokenOfATeam(t *testing.T) {
 	team.expect(1, "diff "+s.directory(example[16:]...), `node "db" { policy = "read" }`)
 	team.expect(1, "apply "+s.directory("config/a.hcl", httpDefaults, "kv/teams/web2", "1"), "kv/teams/web2: ", "Nothing was written.")
 	team.expect(0, "diff "+dir)
+	team.expect(0, "diff -only config/a.hcl "+s.directory("config/a.hcl", httpDefaults+"MaxInboundConnections = 7", "config/b.hcl", "{{"))
 
 	s.token = "anonymous"
 	s.expect(1, "diff "+dir, "pass a token")
@@ -171,7 +179,7 @@ func TestConcurrentChangesSurvive(t *testing.T) {
 		s.through(func(_ string, forward func()) {
 			s.run("apply", other)
 			forward()
-		}).expect(1, "apply "+version("mine", first, ""), "Created acl/policies/first-", "another client has changed it", "Stopped after the 1 write listed above.")
+		}).expect(1, "apply "+version("mine", first, ""), "Created acl/policies/first-", "another client has changed it", "Stopped after 1 confirmed write.")
 		s.expect(0, "diff "+other)
 	}
 }
@@ -190,6 +198,17 @@ func TestNoTokenGainsAPermissionOnTheWay(t *testing.T) {
 	s.expect(0, "apply "+rules(allow("x/"), deny("x/")), "Updated acl/policies/b\nUpdated acl/policies/a\n")
 	s.expect(0, "apply "+rules(allow("y/"), ""), "Updated acl/policies/a\nUpdated acl/policies/b\n")
 
+	ci := s.as("ci-a", `acl = "write"`)
+	token, _, err := ci.ACL().TokenReadSelf(&api.QueryOptions{Token: ci.token})
+	agenttest.Check(t, err)
+	s.expect(0, "apply "+s.directory("acl/policies/ci-b.hcl", ""))
+	token.Policies = append(token.Policies, &api.ACLLink{Name: "ci-b"})
+	_, _, err = s.ACL().TokenUpdate(token, nil)
+	agenttest.Check(t, err)
+	moved := s.directory("acl/policies/ci-a.hcl", "", "acl/policies/ci-b.hcl", `acl = "write"`)
+	ci.expect(0, "apply "+moved, "Updated acl/policies/ci-b\nUpdated acl/policies/ci-a\n")
+	s.expect(2, "diff -prune "+moved, "Deleting acl/policies/a removes it from 1 token for good")
+
 	own := s.as("a-own", `acl = "write" key_prefix "" { policy = "write" }`)
 	own.expect(0, "apply "+s.directory("acl/policies/a-own.hcl", "", "acl/policies/b.hcl", "# b", "kv/a", "1"), "Created kv/a\nUpdated acl/policies/b\nUpdated acl/policies/a-own\n")
 }
@@ -204,13 +223,80 @@ func TestTemporaryChangesStayWithinTheSource(t *testing.T) {
 	defaults := []string{"config/a", strings.Replace(httpDefaults, "web", "a", 1), "config/b", strings.Replace(httpDefaults, "web", "b", 1)}
 	s.expect(0, "apply "+s.directory(resolvers...))
 	s.expect(1, "apply "+s.directory(defaults...), "a temporary change to config/service-resolver/a,", "Nothing was written.")
-	s.expect(0, "apply "+s.directory(append(defaults, resolvers...)...), "Updated config/service-resolver/a (temporarily)\n")
+	all := s.directory(append(defaults, resolvers...)...)
+	s.expect(2, "diff "+all, "The change needs a temporary version of config/service-resolver/a\n")
+	s.expect(0, "apply "+s.directory("config/other", `{"Kind": "service-resolver", "Name": "other"}`))
+	team := s.as("team", `service "a" { policy = "write" } service "b" { policy = "write" }`)
+	team.expect(1, "apply "+all, "ACLs hide entries that may depend on it", "Nothing was written.")
+	writes := 0
+	s.through(func(_ string, forward func()) {
+		if writes++; writes == 2 {
+			panic(http.ErrAbortHandler)
+		}
+		forward()
+	}).expect(1, "apply "+all, "config/service-resolver/a still has a temporary version")
+	s.expect(0, "apply "+s.directory(resolvers...))
+	s.expect(0, "apply "+all, "Updated config/service-resolver/a (temporarily)\n")
 
 	global := func(protocol string) string {
 		return fmt.Sprintf(`{"Kind": "proxy-defaults", "Name": "global", "Config": {"protocol": %q}}`, protocol)
 	}
 	s.expect(0, "apply "+s.directory("config/router", router, "config/global", global("http")))
 	s.expect(1, "diff "+s.directory("config/global", global("tcp")), `discovery chain "web" uses a protocol "tcp"`)
+	status, timeout := 0, s.directory("config/global", `{"Kind": "proxy-defaults", "Name": "global", "Config": {"protocol": "http", "local_request_timeout_ms": 1}}`)
+	if isConsul() {
+		status = 1
+	}
+	if output := s.expect(status, "apply "+timeout); isConsul() && !strings.Contains(output, "Consul 1.16 rejects") {
+		t.Error(output)
+	}
+}
+
+func TestServersRulesAreNotBypassed(t *testing.T) {
+	s := startServer(t)
+	mesh := []string{"config/mesh", `Kind = "mesh"`}
+	s.expect(0, "apply "+s.directory(append(mesh, "config/web", httpDefaults)...))
+	gateway := `{"Kind": "ingress-gateway", "Name": "g", "Listeners": [{"Port": 1, "Services": [{"Name": "web"}]}]}`
+	s.expect(1, "apply "+s.directory("config/web", httpDefaults, "config/g", gateway), `does not match defined listener protocol "tcp"`, "Nothing was written.")
+	s.expect(1, "apply "+s.directory(append(mesh, "config/web", httpDefaults+`MutualTLSMode = "permissive"`)...), "cannot set MutualTLSMode", "Nothing was written.")
+
+	s.expect(0, "apply "+s.directory("config/g", strings.Replace(gateway, `"Port"`, `"Protocol": "http", "Port"`, 1)))
+	s.expect(0, "diff "+s.save())
+}
+
+func TestDataOfOtherProgramsIsKept(t *testing.T) {
+	s := startServer(t)
+	semaphore, err := s.SemaphorePrefix("jobs/worker", 2)
+	agenttest.Check(t, err)
+	_, err = semaphore.Acquire(nil)
+	agenttest.Check(t, err)
+	defer semaphore.Release()
+	_, err = s.Catalog().Register(&api.CatalogRegistration{Node: "pods", Address: "192.0.2.1", NodeMeta: map[string]string{"synthetic-node": "true"}}, nil)
+	agenttest.Check(t, err)
+	s.expect(0, "export "+t.TempDir(), "Exported 0 objects")
+
+	s.put("jobs/a.bak", "1")
+	dir := s.directory("kv/jobs/a", "1", "kv/jobs/a.bak", "1", "nodes/db.json", `{"Address": "a"}`)
+	s.expect(0, "apply -prune "+dir, "Keeping kv/jobs/worker/.lock", "Keeping kv/jobs/a.bak", "2 created, 0 updated, 0 deleted.")
+
+	repository := s.directory("cluster/kv/jobs/a", "1", ".gitmodules", "[submodule \"b\"]\n\tpath = cluster/kv/jobs/b\n")
+	dir = filepath.Join(repository, "cluster")
+	agenttest.Check(t, os.Mkdir(filepath.Join(dir, "kv/jobs/emptied"), 0o700))
+	s.expect(2, "diff -prune "+dir)
+	agenttest.Check(t, os.Mkdir(filepath.Join(dir, "kv/jobs/b"), 0o700))
+	s.expect(1, "diff -prune "+dir, "kv/jobs/b: this submodule is not checked out")
+}
+
+func TestAgentWithoutACLsIsRejected(t *testing.T) {
+	s := startServer(t)
+	members, err := s.Agent().Members(false)
+	agenttest.Check(t, err)
+	client := agenttest.Start(t, agenttest.Options{
+		Name: "client", Binary: *agenttest.ConsulBinary, Args: []string{"-hcl", "acl { enabled = false }", "-join", fmt.Sprint(members[0].Addr, ":", members[0].Port)},
+	})
+	client.AwaitLeader()
+	s.addr = client.HTTPAddr
+	s.expect(1, "export "+t.TempDir(), "the servers have ACLs, but this agent does not")
 }
 
 func TestSecretsStayHidden(t *testing.T) {
@@ -266,7 +352,7 @@ func TestOnePrefixFromASnapshot(t *testing.T) {
 	}
 	s.put("billing/rate", "1")
 	s.put("shop/port", "1")
-	lock("a")
+	s.put("billing/leader", "a")
 	backup := s.save()
 	_, err := s.KV().DeleteTree("", nil)
 	agenttest.Check(t, err)

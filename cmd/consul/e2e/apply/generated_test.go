@@ -38,9 +38,9 @@ func someOf[T any](r *rand.Rand, choices ...T) []T {
 
 // generate writes a random state through the API. It has at least one object of each kind and first-level prefix, apart from config
 // entries, of which it has only the given kinds.
-func (s server) generate(r *rand.Rand, kinds []string) {
+func (s server) generate(r *rand.Rand, kinds []string, accept func([]wire.ConfigEntry) bool) {
 	s.generateKeys(r)
-	s.generateEntries(r, kinds)
+	s.generateEntries(r, kinds, accept)
 	s.generateACLs(r)
 	s.generateNodes(r)
 	for _, name := range append(someOf(r, "geo", "a/b", ""), "always") {
@@ -75,8 +75,25 @@ func (s server) generateKeys(r *rand.Rand) {
 	}
 }
 
-// generateEntries writes random entries, as far as the servers accept them and all discovery chains stay valid.
-func (s server) generateEntries(r *rand.Rand, kinds []string) {
+func hasValidChains(entries []wire.ConfigEntry) bool {
+	_, err := state.InvalidChainsAmong(entries)
+	return err == nil
+}
+
+// areAllWritable also excludes the entries that the servers keep, but reject as new ones: a TCP listener for an HTTP service, and
+// permissive mTLS that the mesh entry forbids. TestServersRulesAreNotBypassed shows that apply does not force them into a cluster.
+func areAllWritable(entries []wire.ConfigEntry) bool {
+	for i, e := range entries {
+		others := state.ViewOfEntries(slices.Delete(slices.Clone(entries), i, i+1))
+		if others.ConfigSandbox().Apply(&wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsert, Entry: e}) != nil {
+			return false
+		}
+	}
+	return hasValidChains(entries)
+}
+
+// generateEntries writes random entries, as far as the servers and a function accept them.
+func (s server) generateEntries(r *rand.Rand, kinds []string, accept func([]wire.ConfigEntry) bool) {
 	stored := map[string]wire.ConfigEntry{}
 	write := func(e wire.ConfigEntry) {
 		if intentions, ok := e.(*wire.ServiceIntentions); ok && isConsul() {
@@ -90,7 +107,7 @@ func (s server) generateEntries(r *rand.Rand, kinds []string) {
 		configentry.Normalize(e)
 		next := maps.Clone(stored)
 		next[e.GetKind()+"/"+e.GetName()] = e
-		if _, err := state.InvalidChainsAmong(slices.Collect(maps.Values(next))); err != nil || !slices.Contains(kinds, e.GetKind()) {
+		if !slices.Contains(kinds, e.GetKind()) || !accept(slices.Collect(maps.Values(next))) {
 			return
 		}
 		if _, err := s.Raw().Write("/v1/config", configentry.Render(e), nil, nil); err == nil {
@@ -252,7 +269,7 @@ func TestExportCopiesAnyState(t *testing.T) {
 	empty := s.save()
 	for n := *seed; n < *seed+uint64(*pairs); n++ {
 		s.restore(empty)
-		s.generate(rand.New(rand.NewPCG(n, 1)), configentry.WritableKinds)
+		s.generate(rand.New(rand.NewPCG(n, 1)), configentry.WritableKinds, hasValidChains)
 		want, dir := s.dump(), filepath.Join(t.TempDir(), fmt.Sprint("seed", n))
 		s.expect(0, "export "+dir)
 		s.expect(0, "diff -prune "+dir)
@@ -270,7 +287,7 @@ func TestApplyReachesAnyState(t *testing.T) {
 	for n := *seed; n < *seed+uint64(*pairs); n++ {
 		r := rand.New(rand.NewPCG(n, 2))
 		s.restore(empty)
-		s.generate(r, configentry.WritableKinds)
+		s.generate(r, configentry.WritableKinds, areAllWritable)
 		want, source, target := s.dump(), s.save(), s.entries()
 		if n%3 > 0 {
 			source = filepath.Join(t.TempDir(), fmt.Sprint("seed", n))
@@ -281,7 +298,7 @@ func TestApplyReachesAnyState(t *testing.T) {
 			kinds = append(kinds, e.GetKind())
 		}
 		s.restore(empty)
-		s.generate(r, kinds)
+		s.generate(r, kinds, hasValidChains)
 
 		before, after, remaining := configentrytest.AllowedTraffic(s.entries()), configentrytest.AllowedTraffic(target), 0
 		watched := s.through(func(path string, forward func()) {
