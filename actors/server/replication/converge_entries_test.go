@@ -18,8 +18,8 @@ import (
 	"github.com/actor-consul/consul/actors/lib/mesh/configentry"
 	"github.com/actor-consul/consul/actors/lib/mesh/configentry/configentrytest"
 	"github.com/actor-consul/consul/actors/lib/state"
-	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/actors/lib/state/entryplan"
+	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )

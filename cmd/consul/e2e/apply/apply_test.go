@@ -188,7 +188,9 @@ func TestNoTokenGainsAPermissionOnTheWay(t *testing.T) {
 	s := startServer(t)
 	rules := func(a, b string) string { return s.directory("acl/policies/a.hcl", a, "acl/policies/b.hcl", b) }
 	allow := func(prefix string) string { return fmt.Sprintf("key_prefix %q { policy = \"read\" }\n", prefix) }
-	deny := func(prefix string) string { return fmt.Sprintf("key_prefix %q { policy = \"deny\" }\n", prefix+"secret") }
+	deny := func(prefix string) string {
+		return fmt.Sprintf("key_prefix %q { policy = \"deny\" }\n", prefix+"secret")
+	}
 	s.expect(0, "apply "+rules("", ""))
 	crossed := rules(allow("x/")+deny("y/"), allow("y/")+deny("x/"))
 	s.expect(2, "diff "+crossed) // no token has both
