@@ -201,6 +201,7 @@ func (b *builder) newInvoker() *dispatch.Invoker {
 		View:           b.fsm.View,
 		Rights:         b.rights(),
 		Accessor:       b.accessor(),
+		NewTokens:      b.newTokens(),
 		AgentSecret:    b.resolver.AgentSecret,
 		ACL:            b.aclSettings(),
 		DataDir:        cfg.DataDir,

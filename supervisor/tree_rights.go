@@ -147,6 +147,14 @@ func (b *builder) accessor() func(secret string, timeout time.Duration) string {
 	return b.resolver.Accessor
 }
 
+// newTokens returns a client agent's token cache, or nil.
+func (b *builder) newTokens() dispatch.NewTokens {
+	if b.cfg.Server || b.cfg.Rights != nil {
+		return nil
+	}
+	return b.resolver
+}
+
 // rights returns the function that says what a caller may do.
 func (b *builder) rights() func(acl.Caller) acl.Rights {
 	switch {

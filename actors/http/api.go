@@ -124,6 +124,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	}
 	defer release()
 	ans, err := a.handle(r, v)
+	r.identifyLate()
 	if r.ProtoMajor == 1 && a.stopping.Load() { // the drain may answer a blocking query before net/http shuts down
 		out.Header().Set("Connection", "close")
 	}
@@ -331,7 +332,7 @@ func (a *api) authorize(r *request, v *verb) (err error) {
 // checkAccess returns an error if http_config.block_endpoints or allow_write_http_from forbids
 // the request.
 func (a *api) checkAccess(r *request, rt *route) error {
-	if slices.ContainsFunc(a.cfg.BlockEndpoints, func(prefix string) bool { return strings.HasPrefix(r.URL.Path, prefix) }) {
+	if hasAnyPrefix(r.URL.Path, a.cfg.BlockEndpoints) {
 		return newError(http.StatusForbidden, "Endpoint is blocked by agent configuration")
 	}
 	switch r.Method {

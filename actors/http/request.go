@@ -37,6 +37,7 @@ type request struct {
 	memory        memory.Account
 	address       netip.Addr     // set by identify
 	owner         string         // the accessor ID for fair shares, which may be out of date; set by identify
+	newToken      string         // the secret, if identify has left the owner to identifyLate
 	share         *fair.Request  // set by beginShare
 	warnings      []fieldWarning // about the body; see withWarnings
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/request/fair"
 )
 
@@ -19,8 +20,10 @@ var urgentPaths = []string{
 	"/v1/acl/", "/v1/operator/", "/v1/status/", "/v1/agent/leave", "/v1/agent/members", "/v1/agent/metrics", "/v1/agent/reload", "/v1/agent/self",
 }
 
-func isUrgent(path string) bool {
-	return slices.ContainsFunc(urgentPaths, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
+func isUrgent(path string) bool { return hasAnyPrefix(path, urgentPaths) }
+
+func hasAnyPrefix(path string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
 }
 
 // identifyTimeout is how long a token's first request waits for its own share. An operator's command often sends only one request.
@@ -30,7 +33,35 @@ const identifyTimeout = 250 * time.Millisecond
 func (r *request) identify() {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // clients at a unix socket have no address, and count as one
 	r.address = from.Addr().Unmap()
-	r.owner = r.api.cfg.Invoker.AwaitAccessor(r.api.secretFor(r.tokenOfHeaders()), identifyTimeout)
+	if secret := r.api.secretFor(r.tokenOfHeaders()); r.mayIdentifyLater(secret) {
+		r.newToken = secret
+	} else {
+		r.owner = r.api.cfg.Invoker.AwaitAccessor(secret, identifyTimeout)
+	}
+}
+
+// forwardedReads lists the path prefixes of common reads that need no local ACL decision, and are not streams.
+var forwardedReads = []string{
+	"/v1/kv/", "/v1/catalog/", "/v1/config/", "/v1/session/", "/v1/query/",
+	"/v1/health/checks/", "/v1/health/connect/", "/v1/health/node/", "/v1/health/service/", "/v1/health/state/",
+}
+
+// mayIdentifyLater reports whether the request is a short read with a new token, and loses nothing in its address's share. A server
+// can then send the token with its response, which saves a call.
+func (r *request) mayIdentifyLater(secret string) bool {
+	return r.Method == http.MethodGet && hasAnyPrefix(r.URL.Path, forwardedReads) &&
+		r.api.cfg.Invoker.MayIdentifyLater(secret, fair.Caller{Address: r.address}) &&
+		!transport.InExcess(r.Request) && !slices.ContainsFunc([]string{"index", "token"}, r.URL.Query().Has)
+}
+
+// identifyLate looks up a new token unless a server has sent it. It precedes the response, because the down policy must cover every
+// token that a client has used.
+func (r *request) identifyLate() {
+	if r.newToken != "" {
+		r.owner = r.api.cfg.Invoker.AwaitAccessor(r.newToken, identifyTimeout)
+		r.share.Identified(r.owner)
+		transport.Refused(r.Request, r.owner) // claims the connection, which is not in excess
+	}
 }
 
 // beginShare starts to schedule and count the request. api.finish ends that.

@@ -92,6 +92,7 @@ type call struct {
 	method   *method
 	args     wire.Request
 	reply    any
+	token    *wire.ACLTokenResponse // for the response header
 	memory   memory.Account
 	reserved int // bytes of memory requested for reading the arguments
 	caller   fair.Caller
@@ -275,8 +276,27 @@ func (s *callStream) proceed(call *call, step func(context.Context) (dispatch.Ou
 	}
 	if s.ctx.Err() == nil {
 		replaceNil(call.reply)
+		call.token = s.wantedToken(call)
 		s.answer(call, outcome.Shared, err)
 	}
+}
+
+// tokenTimeout limits how long a response waits for its token, which a secondary datacenter may have to read from the primary.
+const tokenTimeout = 200 * time.Millisecond
+
+// wantedToken returns the request's token if the client has asked for it. After nil, the client makes a separate lookup.
+func (s *callStream) wantedToken(call *call) *wire.ACLTokenResponse {
+	if !call.WantsToken || call.caller.Accessor == "" || s.client.unverified {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(s.ctx, tokenTimeout)
+	defer cancel()
+	args, token := wire.TokenLookup(call.args.TokenSecret(), s.srv.cfg.Datacenter), new(wire.ACLTokenResponse)
+	err := callerOf(s.srv.cfg, call.args).Sharing(call.share).InvokeForAgent(ctx, &endpoint.ACLTokenRead, args, token)
+	if err != nil || memory.SizeOf(token) > frame.MaxHeader/4 { // the encoding adds field names
+		return nil
+	}
+	return token
 }
 
 // execute takes a step of a request. A panic in it becomes an error, and affects no other request.
@@ -353,7 +373,7 @@ func (s *callStream) encode(call *call, shared *querycache.Answer, err error) (_
 			err = fmt.Errorf("%w: %w", wire.ErrRetryElsewhere, err)
 		}
 	}
-	resp := frame.ResponseHeader{ServiceMethod: call.ServiceMethod, Seq: call.Seq}
+	resp := frame.ResponseHeader{ServiceMethod: call.ServiceMethod, Seq: call.Seq, Token: call.token}
 	if err != nil {
 		metric.RPCRequestError.Add(1)
 		if errors.Is(err, wire.ErrRetryElsewhere) || errors.Is(err, wire.ErrRetryLater) || errors.Is(err, messages.ErrOverloaded) {

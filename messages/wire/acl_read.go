@@ -145,6 +145,14 @@ type ACLAuthMethodListRequest struct {
 // RequestDatacenter implements Request.
 func (r *ACLAuthMethodListRequest) RequestDatacenter() string { return r.Datacenter }
 
+// TokenLookup returns the request for a token with its policies and roles, which an agent needs to resolve it.
+func TokenLookup(secret, datacenter string) *ACLTokenGetRequest {
+	return &ACLTokenGetRequest{
+		TokenID: secret, TokenIDType: ACLTokenBySecret, Expanded: true, Datacenter: datacenter,
+		QueryOptions: QueryOptions{AllowStale: true},
+	}
+}
+
 // ACLTokenResponse answers ACL.TokenRead.
 type ACLTokenResponse struct {
 	Token            *ACLToken // nil: there is no such token

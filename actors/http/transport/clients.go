@@ -89,6 +89,12 @@ func Refused(r *http.Request, accessor string) bool {
 	return true
 }
 
+// InExcess reports whether the result of Refused depends on the request's token.
+func InExcess(r *http.Request) bool {
+	conn, ok := r.Context().Value(countedKey{}).(*countedConn)
+	return ok && conn.excess
+}
+
 // claim gives the connection to a token, unless it is in excess and the token has its share.
 func (conn *countedConn) claim(accessor string) bool {
 	c := conn.clients

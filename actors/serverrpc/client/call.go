@@ -95,7 +95,8 @@ func (s *stream) write(b []byte) error {
 // closes the stream if the answer is incomplete or an error: Consul's servers close it after some
 // errors, such as that of an unknown method, and a write on it would have an unknown outcome.
 func (s *stream) call(ctx context.Context, method string, args wire.Request, reply any) error {
-	request, err := frame.NewMessage(&frame.RequestHeader{ServiceMethod: method, Seq: s.seq + 1}, args, 0)
+	header := &frame.RequestHeader{ServiceMethod: method, Seq: s.seq + 1, WantsToken: dispatch.TokenReceiver(ctx) != nil}
+	request, err := frame.NewMessage(header, args, 0)
 	if err != nil {
 		s.conn.keepStream(s)
 		return fmt.Errorf("%s: %w", method, err)
@@ -148,6 +149,9 @@ func (s *stream) readAnswer(ctx context.Context, reply any) error {
 	}
 	if resp.Seq != s.seq {
 		return fmt.Errorf("%w: the response belongs to request %d, not to %d", frame.ErrMalformed, resp.Seq, s.seq)
+	}
+	if receive := dispatch.TokenReceiver(ctx); resp.Token != nil && receive != nil {
+		receive(resp.Token)
 	}
 	body, err := s.in.Body()
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 type RequestHeader struct {
 	ServiceMethod string // such as "KVS.Get"
 	Seq           uint64 // the Response has the same number
+	WantsToken    bool   `codec:",omitempty"` // asks for ResponseHeader.Token
 }
 
 // ResponseHeader is the header of an answer; the reply follows it.
@@ -23,6 +24,8 @@ type ResponseHeader struct {
 	// TrailerSize is the length of wire.QueryMeta.Trailer, which follows the body as plain bytes. Before a list's JSON, the body is only
 	// the QueryMeta. Only a caller that has asked for a trailer gets one.
 	TrailerSize int `codec:",omitempty"`
+	// Token is the result of wire.TokenLookup for the request's token. A server may omit it.
+	Token *wire.ACLTokenResponse `codec:",omitempty"`
 }
 
 // Encoded is a body that is encoded already, in parts.

@@ -40,3 +40,29 @@ func TestAccessorWaitsOnlyOnRequest(t *testing.T) {
 		}
 	})
 }
+
+func TestLearnStoresOnlyNewTokens(t *testing.T) {
+	r := New(Config{
+		Enabled: true, Datacenter: "dc1", Tokens: new(messages.Published[messages.AgentTokens]),
+		Remote: &Remote{Read: func(context.Context, *wire.ACLTokenGetRequest) (*wire.ACLTokenResponse, error) {
+			return nil, wire.ErrACLNotFound
+		}},
+	})
+	r.Accessor("deleted", time.Minute)
+	for _, tt := range []struct {
+		secret, sent string
+		local, isNew bool
+		want         string
+	}{
+		{"new", "new", false, true, "accessor"},
+		{"deleted", "deleted", false, false, ""},
+		{"mistaken", "new", false, true, ""},
+		{"foreign", "foreign", true, true, ""},
+	} {
+		isNew := r.IsNew(tt.secret)
+		r.Learn(tt.secret, &wire.ACLTokenResponse{Token: &wire.ACLToken{AccessorID: "accessor", SecretID: tt.sent, Local: tt.local}, SourceDatacenter: "dc2"})
+		if got := r.Accessor(tt.secret, time.Minute); isNew != tt.isNew || got != tt.want || r.IsNew(tt.secret) {
+			t.Errorf("%+v: new %t, accessor %q", tt, isNew, got)
+		}
+	}
+}

@@ -78,8 +78,5 @@ func (r *Resolver) readIdle(ctx context.Context, secret string) (*wire.ACLTokenR
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	wallclock.Pause(ctx, recheckDelay)
-	return r.cfg.Remote.ReadAsAgent(ctx, &wire.ACLTokenGetRequest{
-		TokenID: secret, TokenIDType: wire.ACLTokenBySecret, Expanded: true, Datacenter: r.cfg.Datacenter,
-		QueryOptions: wire.QueryOptions{AllowStale: true},
-	})
+	return r.cfg.Remote.ReadAsAgent(ctx, wire.TokenLookup(secret, r.cfg.Datacenter))
 }

@@ -81,10 +81,7 @@ func (r *Resolver) remote(secret string) acl.Rights {
 	if until := r.disabledUntil.Load(); until != nil && time.Now().Before(*until) && !r.protected() {
 		return acl.Everything
 	}
-	t, ok := r.remoteTokens.get(secret)
-	if !ok {
-		t = r.newToken(secret)
-	}
+	t := r.cachedToken(secret)
 	pending := r.cfg.Inherited.Load().ACLPending
 	err := r.refresh(secret, t)
 	if pending && err == nil && t.due(0) { // a server has responded, so the agent is about to learn the default policy
@@ -101,9 +98,12 @@ func (r *Resolver) remote(secret string) acl.Rights {
 
 func (r *Resolver) protected() bool { return r.cfg.Remote.Protected != nil && r.cfg.Remote.Protected() }
 
-// newToken returns the entry of a token that no server has known yet. Anybody can send any number of such
-// secrets, of any length: they take no room from the tokens that exist, and only their digests are kept.
-func (r *Resolver) newToken(secret string) *remoteToken {
+// cachedToken returns a token's entry, and creates it if needed. Any client can send any number of invented secrets, of any length, so
+// tokens that no server has confirmed are in a separate cache, which keeps only their digests.
+func (r *Resolver) cachedToken(secret string) *remoteToken {
+	if t, ok := r.remoteTokens.get(secret); ok {
+		return t
+	}
 	digest := sha256.Sum256([]byte(secret))
 	t, ok := r.newTokens.get(digest)
 	if !ok {
@@ -166,13 +166,15 @@ func (r *Resolver) readRemote(secret string, t *remoteToken) (answered bool) {
 	defer metric.ACLResolve.Since(time.Now())
 	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
 	defer cancel()
-	reply, err := r.cfg.Remote.Read(ctx, &wire.ACLTokenGetRequest{
-		TokenID: secret, TokenIDType: wire.ACLTokenBySecret, Expanded: true, Datacenter: r.cfg.Datacenter,
-		QueryOptions: wire.QueryOptions{Token: secret, AllowStale: true},
-	})
+	reply, err := r.cfg.Remote.Read(ctx, wire.TokenLookup(secret, r.cfg.Datacenter))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.reading = nil
+	return r.store(secret, t, reply, err)
+}
+
+// store records the result of a lookup. The caller holds the lock of t.
+func (r *Resolver) store(secret string, t *remoteToken, reply *wire.ACLTokenResponse, err error) (answered bool) {
 	var expires *time.Time
 	switch {
 	case err == nil && reply.Token != nil && reply.Token.Local && reply.SourceDatacenter != r.cfg.Datacenter:

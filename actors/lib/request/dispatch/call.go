@@ -73,6 +73,7 @@ func (r *invocation) callServer(ctx context.Context, s messages.Server) error {
 		slowIn = s.Datacenter
 	}
 	attempt := r.beginCall(ctx, r.args, slowIn)
+	attempt.receiveToken = r.tokenReceiver()
 	err := r.callUntilReplaced(attempt, s.Datacenter, s.Addr.String(), r.replacementGrace(s))
 	if ctx.Err() != nil {
 		attempt.reportSlow()

@@ -26,7 +26,8 @@ type timedCall struct {
 	router  *ask.Address[messages.Router]
 	slowIn  string // the datacenter to report to the router; empty: none
 
-	connected time.Time // see Connected
+	connected    time.Time                    // see Connected
+	receiveToken func(*wire.ACLTokenResponse) // see TokenReceiver
 
 	mu       sync.Mutex
 	timer    *time.Timer // nil after end
@@ -115,4 +116,12 @@ func Progress(ctx context.Context) func() {
 		return c.advance
 	}
 	return func() {}
+}
+
+// TokenReceiver returns nil, or the function to which Config.Call passes the request's token if the server sends it with the response.
+func TokenReceiver(ctx context.Context) func(*wire.ACLTokenResponse) {
+	if c, ok := ctx.Value(timedCallKey{}).(*timedCall); ok {
+		return c.receiveToken
+	}
+	return nil
 }

@@ -86,6 +86,8 @@ type Config struct {
 	Rights func(acl.Caller) acl.Rights
 	// Accessor returns a token's accessor ID within the timeout, or "" if it is not known. Optional.
 	Accessor func(secret string, timeout time.Duration) string
+	// NewTokens receives the tokens that servers send with their responses. Optional, for client agents.
+	NewTokens NewTokens
 	// AgentSecret returns the secret that requests of this agent itself carry to other agents.
 	// Optional.
 	AgentSecret func() string

@@ -26,6 +26,26 @@ func (inv *Invoker) AwaitAccessor(secret string, timeout time.Duration) string {
 	return inv.cfg.Accessor(secret, timeout)
 }
 
+// NewTokens is the part of a client agent's token cache that saves a new token's separate lookup.
+type NewTokens interface {
+	IsNew(secret string) bool
+	Learn(secret string, token *wire.ACLTokenResponse)
+}
+
+// MayIdentifyLater reports whether a token is new, and its request would get the same treatment in the given share as in the token's own.
+func (inv *Invoker) MayIdentifyLater(secret string, share fair.Caller) bool {
+	return inv.cfg.NewTokens != nil && inv.cfg.NewTokens.IsNew(secret) && inv.rates.Load().client == nil && inv.scheduler.Idle(share)
+}
+
+// tokenReceiver returns the function that caches the caller's token, or nil if the call need not ask for it.
+func (r *invocation) tokenReceiver() func(*wire.ACLTokenResponse) {
+	secret, _ := r.caller.Secret()
+	if tokens := r.cfg.NewTokens; tokens != nil && r.share != nil && r.share.Caller().Accessor == "" && tokens.IsNew(secret) {
+		return func(token *wire.ACLTokenResponse) { tokens.Learn(secret, token) }
+	}
+	return nil
+}
+
 // IsServer reports whether an address belongs to one of this datacenter's servers.
 func (inv *Invoker) IsServer(address netip.Addr) bool {
 	working, _ := inv.Servers()

@@ -57,7 +57,7 @@ func (m *Meter) record(now time.Time, r *Request, u *Usage) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.rotate(now)
-	m.current.tokens.add(r.caller.Accessor, u)
+	m.current.tokens.add(r.accessor, u)
 	m.current.routes.add(r.route, u)
 	if !r.forwarded {
 		m.current.addresses.add(r.address, u)

@@ -43,8 +43,9 @@ type Request struct {
 	caller     Caller
 	address    netip.Addr
 	route      string
-	foreground bool // see BeginBackground
-	forwarded  bool // see Forwarded
+	accessor   string // for the Meter; see Identified
+	foreground bool   // see BeginBackground
+	forwarded  bool   // see Forwarded
 
 	size      atomic.Int64 // of the request's body
 	measured  atomic.Int64 // the duration of its turns since the last record
@@ -70,6 +71,9 @@ func (r *Request) Caller() Caller {
 // Forwarded records that another server of this datacenter has sent the request. That server has counted it for the client's address, so
 // this one counts it for none. It must be called before the request is shared with other goroutines.
 func (r *Request) Forwarded() { r.forwarded = true }
+
+// Identified records the token of a request that began in its address's share. It must not run concurrently with Flush or End.
+func (r *Request) Identified(accessor string) { r.accessor = accessor }
 
 // Received records the size of the request's body.
 func (r *Request) Received(bytes int) {

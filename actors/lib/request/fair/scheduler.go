@@ -55,6 +55,14 @@ func NewScheduler(cores int, meter *Meter, refusals *limits.Refusals) *Scheduler
 
 func (s *Scheduler) now() time.Duration { return time.Since(s.start) }
 
+// Idle reports whether a caller is light and has no open request. Its next request is then treated like a new caller's.
+func (s *Scheduler) Idle(c Caller) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	a := s.accounts[c]
+	return a == nil || a.requests.Load() == 0 && !a.isHeavy(s.now())
+}
+
 // Begin opens a request, and does not wait. The route is a name from the code, never text from the client.
 func (s *Scheduler) Begin(c Caller, address netip.Addr, route string) *Request {
 	r := s.BeginBackground(c, address, route)
@@ -72,7 +80,7 @@ func (s *Scheduler) Begin(c Caller, address netip.Addr, route string) *Request {
 
 // BeginBackground is Begin for the housekeeping of agents. No client waits for such a request, so it throttles no other caller.
 func (s *Scheduler) BeginBackground(c Caller, address netip.Addr, route string) *Request {
-	r := &Request{scheduler: s, caller: c, address: address, route: route}
+	r := &Request{scheduler: s, caller: c, address: address, route: route, accessor: c.Accessor}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.account = s.accounts[c]; r.account == nil {

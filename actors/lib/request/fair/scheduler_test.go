@@ -265,3 +265,24 @@ func BenchmarkRequest(b *testing.B) {
 		r.End()
 	}
 }
+
+func TestRequestInItsAddressShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		meter, address := NewMeter(), Caller{Address: host}
+		s := NewScheduler(2, meter, nil)
+		r := s.Begin(address, host, "read")
+		if s.Idle(address) || !s.Idle(team(0)) {
+			t.Error("only a caller without an open request is idle")
+		}
+		r.Identified("accessor")
+		r.End()
+		if tokens := meter.Top().Tokens; len(tokens) != 1 || tokens[0].Name != "accessor" || !s.Idle(address) {
+			t.Errorf("after the request: usage %v, idle %t", tokens, s.Idle(address))
+		}
+		r = s.Begin(address, host, "read")
+		_ = r.Run(t.Context(), func() { time.Sleep(time.Second) })
+		if r.End(); s.Idle(address) {
+			t.Error("a heavy caller is idle")
+		}
+	})
+}
