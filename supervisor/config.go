@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/connect/grpc"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/rules/defaults"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
@@ -205,7 +206,7 @@ type HTTP struct {
 type Metrics interface {
 	DisplayMetrics(http.ResponseWriter, *http.Request) (any, error)
 	Stream(context.Context, metrics.Encoder)
-	Prometheus() http.Handler
+	Prometheus() metric.Exporter
 }
 
 // GRPC has the settings of the listener for gRPC.

@@ -244,4 +244,4 @@ func isOpen(t *testing.T, path string) bool {
 // sinkMetrics shows the metrics of a sink.
 type sinkMetrics struct{ *metrics.InmemSink }
 
-func (sinkMetrics) Prometheus() http.Handler { return nil }
+func (sinkMetrics) Prometheus() metric.Exporter { return nil }

@@ -23,6 +23,7 @@ import (
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/lib/actorkit/ask"
 	"github.com/actor-consul/consul/actors/lib/pki/enroll"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest"
 	"github.com/actor-consul/consul/messages"
 )
@@ -203,7 +204,7 @@ func (noMetrics) DisplayMetrics(http.ResponseWriter, *http.Request) (any, error)
 }
 func (noMetrics) Stream(context.Context, metrics.Encoder) {}
 
-func (noMetrics) Prometheus() http.Handler { return nil }
+func (noMetrics) Prometheus() metric.Exporter { return nil }
 
 // eventLog records the events of a tree.
 type eventLog struct {

@@ -259,7 +259,7 @@ func TestMetrics(t *testing.T) {
 	if off.Code != http.StatusUnsupportedMediaType || !strings.Contains(off.Body.String(), "retention time") {
 		t.Errorf("without Prometheus: %d %s", off.Code, off.Body)
 	}
-	s.cfg.Metrics = fakeMetrics{prometheus: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "consul_x 1") })}
+	s.cfg.Metrics = fakeMetrics{prometheus: func(*http.Request) ([]byte, string) { return []byte("consul_x 1"), "text/plain" }}
 	a = s.api(t)
 	for _, accept := range []string{"application/openmetrics-text;version=1.0.0,*/*;q=0.1", "text/plain; version=0.4.0;q=0.3", "text/html, text/plain;version=0.4.0",
 		"text/plain;version=0.0.4", "text/plain; charset=utf-8; version=0.0.4;q=0.5,*/*;q=0.1"} {

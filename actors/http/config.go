@@ -20,6 +20,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/memory"
 	"github.com/actor-consul/consul/actors/lib/rules/defaults"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -132,9 +133,9 @@ type Metrics interface {
 	// Stream passes each interval to the encoder when the interval ends. It returns when the
 	// context ends or the encoder fails.
 	Stream(context.Context, metrics.Encoder)
-	// Prometheus returns the handler for the Prometheus format, or nil if
+	// Prometheus returns the exporter for the Prometheus format, or nil if
 	// telemetry.prometheus_retention_time is not positive.
-	Prometheus() http.Handler
+	Prometheus() metric.Exporter
 }
 
 // Facts are properties of the agent that do not change while it runs.

@@ -2,6 +2,7 @@ package http
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/hashicorp/go-metrics"
 
 	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
@@ -459,16 +461,17 @@ func TestHugeHeaders(t *testing.T) {
 	}
 }
 
+type panickingMetrics struct{ fakeMetrics }
+
+func (panickingMetrics) Stream(context.Context, metrics.Encoder) { panic("boom") }
+
 // TestPanicInStream has a handler panic after part of the response was sent. The connection must
 // be closed, so that the client notices that the response is incomplete.
 func TestPanicInStream(t *testing.T) {
 	s := newTestAgent(t)
-	s.cfg.Metrics = fakeMetrics{prometheus: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, "consul_x 1\n")
-		panic("boom")
-	})}
+	s.cfg.Metrics = panickingMetrics{}
 	_, _, socks := s.listen(t)
-	if _, text, err := do(client(t), "GET", socks.url(anyPort, "/v1/agent/metrics?format=prometheus"), ""); err == nil {
+	if _, text, err := do(client(t), "GET", socks.url(anyPort, "/v1/agent/metrics/stream"), ""); err == nil {
 		t.Errorf("the response seems complete: %q", text)
 	}
 	if got, _ := mustDo(t, client(t), "GET", socks.url(anyPort, "/"), ""); got.StatusCode != http.StatusOK {

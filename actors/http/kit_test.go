@@ -31,6 +31,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/querycache"
 	"github.com/actor-consul/consul/actors/lib/request/watch"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -139,7 +140,7 @@ func answerRenewSession(ctx actor.Context) bool {
 }
 
 // fakeMetrics implements Metrics.
-type fakeMetrics struct{ prometheus http.Handler }
+type fakeMetrics struct{ prometheus metric.Exporter }
 
 func (fakeMetrics) DisplayMetrics(http.ResponseWriter, *http.Request) (any, error) {
 	return map[string][]string{"Gauges": {}}, nil
@@ -155,7 +156,7 @@ func (fakeMetrics) Stream(ctx context.Context, to metrics.Encoder) {
 	<-ctx.Done()
 }
 
-func (f fakeMetrics) Prometheus() http.Handler { return f.prometheus }
+func (f fakeMetrics) Prometheus() metric.Exporter { return f.prometheus }
 
 // probe starts an actor that passes its messages to s.handlers[name].
 func (s *testAgent) probe[P any](t testing.TB, name string) ask.Address[P] {

@@ -29,7 +29,8 @@ func agentMetrics(r *request) (*answer, error) {
 			header: http.Header{"X-Consul-Reason": {why}},
 		}, nil
 	}
-	return &answer{stream: func(w http.ResponseWriter) { exporter.ServeHTTP(w, r.Request) }}, nil
+	body, contentType := exporter(r.Request)
+	return &answer{raw: &raw{contentType, body}, header: http.Header{"Vary": {"Accept-Encoding", "Accept"}}}, nil
 }
 
 // counted counts the calls, successes and errors of a handler.

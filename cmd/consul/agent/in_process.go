@@ -13,6 +13,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/agent/logs"
 	"github.com/actor-consul/consul/actors/lib/actorkit/logformat"
+	"github.com/actor-consul/consul/actors/lib/util/metric"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/supervisor"
@@ -115,4 +116,4 @@ func (noMetrics) DisplayMetrics(http.ResponseWriter, *http.Request) (any, error)
 func (noMetrics) Stream(context.Context, metrics.Encoder) {}
 
 // Prometheus implements supervisor.Metrics.
-func (noMetrics) Prometheus() http.Handler { return nil }
+func (noMetrics) Prometheus() metric.Exporter { return nil }

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"net/http"
 	"strings"
 	"time"
 
@@ -19,12 +18,12 @@ const metricsInterval = 10 * time.Second
 // metricsStore gives the HTTP API access to the metrics.
 type metricsStore struct {
 	*recentMetrics
-	prometheus http.Handler // nil if disabled
+	prometheus metric.Exporter // nil if disabled
 }
 
-// Prometheus returns the handler for metrics in the format of Prometheus, or nil if it is
+// Prometheus returns the exporter for metrics in the format of Prometheus, or nil if it is
 // disabled.
-func (s *metricsStore) Prometheus() http.Handler { return s.prometheus }
+func (s *metricsStore) Prometheus() metric.Exporter { return s.prometheus }
 
 // newMetrics sets up the global registry of go-metrics, which the agent and its libraries
 // use, with the sinks in the configuration.
@@ -37,11 +36,11 @@ func newMetrics(rt *config.Runtime, log *zap.Logger) (*metricsStore, error) {
 	store := &metricsStore{recentMetrics: newRecentMetrics(metricsInterval)}
 	sinks := []metrics.MetricSink{metric.ValuesOnly(store.recentMetrics)}
 	if retention := rt.Telemetry.PrometheusRetentionTime; retention > 0 {
-		sink, handler, err := newPrometheus(metric.InstalledConfig, retention)
+		sink, exporter, err := newPrometheus(metric.InstalledConfig, retention)
 		if err != nil {
 			return nil, err
 		}
-		store.prometheus = handler
+		store.prometheus = exporter
 		sinks = append(sinks, sink)
 	}
 	remote, err := remoteSinks(rt.Telemetry, log)

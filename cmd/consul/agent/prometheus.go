@@ -1,7 +1,7 @@
 package agent
 
 import (
-	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"maps"
@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,15 +17,15 @@ import (
 	promsink "github.com/hashicorp/go-metrics/prometheus"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
+	"github.com/prometheus/common/expfmt"
 
 	"github.com/actor-consul/consul/actors/lib/util/metric"
 )
 
-// newPrometheus returns a sink, and the handler that shows its metrics in the format of Prometheus, with
+// newPrometheus returns a sink, and the exporter that shows its metrics in the format of Prometheus, with
 // those of the process and of the Go runtime.
-func newPrometheus(cfg func() metrics.Config, retention time.Duration) (metrics.MetricSink, http.Handler, error) {
+func newPrometheus(current func() metrics.Config, retention time.Duration) (metrics.MetricSink, metric.Exporter, error) {
 	registry := prometheus.NewRegistry() // not the default one: any linked package may add metrics there
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	sink, err := promsink.NewPrometheusSinkFrom(promsink.PrometheusOpts{Expiration: retention, Registerer: registry})
@@ -32,66 +33,85 @@ func newPrometheus(cfg func() metrics.Config, retention time.Duration) (metrics.
 		return nil, nil, err
 	}
 	sink.RunBackgroundCleanup(context.Background()) // also while nobody reads the metrics
-	// A metric that cannot be shown must not hide the others.
-	handler := promhttp.HandlerFor(completed(registry, cfg), promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError})
-	return sink, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		out := bufferedResponse{w, bufio.NewWriterSize(w, 32<<10)}
-		handler.ServeHTTP(out, r)
-		_ = out.Flush() // the client may have disconnected
-	}), nil
-}
-
-// bufferedResponse has the methods of bufio.Writer. Without them, the encoder writes each metric to the response separately.
-type bufferedResponse struct {
-	http.ResponseWriter
-	*bufio.Writer
-}
-
-// Write implements io.Writer.
-func (b bufferedResponse) Write(p []byte) (int, error) { return b.Writer.Write(p) }
-
-// completed adds what the declarations say: the meanings of metrics as their help texts, and counters and summaries of
-// what has not happened yet, with 0. An alert about their growth would miss the first event otherwise.
-func completed(from prometheus.Gatherer, current func() metrics.Config) prometheus.Gatherer {
 	var latest atomic.Pointer[declaredMetrics]
-	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+	return sink, func(r *http.Request) ([]byte, string) {
 		cfg, declared := current(), latest.Load()
 		if declared == nil || !reflect.DeepEqual(declared.cfg, cfg) { // a reload can change the filter
 			declared = newDeclaredMetrics(cfg)
 			latest.Store(declared)
 		}
-		families := maps.Clone(declared.zeros)
-		reported, err := from.Gather()
-		for _, family := range slices.Concat(slices.Collect(maps.Values(familiesOf(cfg, metric.ServiceInstances.Collect))), reported) {
-			if help := declared.help[family.GetName()]; help != nil {
-				family.Help = help
-			}
-			families[family.GetName()] = family
+		reported, _ := registry.Gather() // an invalid metric must not hide the others
+		format := expfmt.NegotiateAccept(r.Header, expfmt.DefaultAcceptedFormats()...)
+		return declared.scrape(reported, format, r.URL.Query()["name[]"]), string(format)
+	}, nil
+}
+
+// scrape encodes the reported metrics with their declared help texts. It adds the counters and summaries without a value as 0, or an
+// alert on their growth would miss the first event. If only is not empty, it selects the metrics by name.
+func (d *declaredMetrics) scrape(reported []*dto.MetricFamily, format expfmt.Format, only []string) []byte {
+	reported = slices.AppendSeq(reported, maps.Values(familiesOf(d.cfg, metric.ServiceInstances.Collect)))
+	values, zeros := d.encode(reported, format), d.encodedZeros(format)
+	parts := make([][]byte, 0, len(values)+len(zeros))
+	for len(values)+len(zeros) > 0 {
+		var next encodedFamily
+		if len(values) == 0 || len(zeros) > 0 && zeros[0].name < values[0].name {
+			next, zeros = zeros[0], zeros[1:]
+		} else if next, values = values[0], values[1:]; len(zeros) > 0 && zeros[0].name == next.name {
+			zeros = zeros[1:]
 		}
-		all := slices.Collect(maps.Values(families))
-		slices.SortFunc(all, func(a, b *dto.MetricFamily) int { return cmp.Compare(a.GetName(), b.GetName()) })
-		return all, err
-	})
+		if len(only) == 0 || slices.Contains(only, next.name) {
+			parts = append(parts, next.bytes)
+		}
+	}
+	return bytes.Join(parts, nil)
+}
+
+// encodedZeros returns the metrics with the value 0. They are most of a scrape, so each format is encoded once.
+func (d *declaredMetrics) encodedZeros(format expfmt.Format) []encodedFamily {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.zeros[format] == nil {
+		d.zeros[format] = d.encode(slices.Collect(maps.Values(familiesOf(d.cfg, reportZeros))), format)
+	}
+	return d.zeros[format]
+}
+
+type encodedFamily struct {
+	name  string
+	bytes []byte
+}
+
+// encode returns the valid metrics, sorted by name.
+func (d *declaredMetrics) encode(families []*dto.MetricFamily, format expfmt.Format) []encodedFamily {
+	var out bytes.Buffer
+	all, encoder := make([]encodedFamily, 0, len(families)), expfmt.NewEncoder(&out, format)
+	for _, family := range families {
+		family.Help = cmp.Or(d.help[family.GetName()], family.Help)
+		if out.Reset(); encoder.Encode(family) == nil {
+			all = append(all, encodedFamily{family.GetName(), bytes.Clone(out.Bytes())})
+		}
+	}
+	slices.SortFunc(all, func(a, b encodedFamily) int { return cmp.Compare(a.name, b.name) })
+	return all
 }
 
 func prometheusName(parts ...string) string {
 	return metric.Declaration{Name: strings.Join(parts, ".")}.Prometheus()
 }
 
-// declaredMetrics is what the declarations add to each scrape under one configuration. It is immutable.
+// declaredMetrics is what the declarations add to each scrape under one configuration.
 type declaredMetrics struct {
-	cfg   metrics.Config
-	help  map[string]*string
-	zeros map[string]*dto.MetricFamily
+	cfg  metrics.Config
+	help map[string]*string
+
+	mu    sync.Mutex
+	zeros map[expfmt.Format][]encodedFamily // see encodedZeros
 }
 
 func newDeclaredMetrics(cfg metrics.Config) *declaredMetrics {
-	declared := &declaredMetrics{cfg: cfg, help: map[string]*string{}, zeros: familiesOf(cfg, reportZeros)}
+	declared := &declaredMetrics{cfg: cfg, help: map[string]*string{}, zeros: map[expfmt.Format][]encodedFamily{}}
 	for _, d := range metric.All() {
 		declared.help[prometheusName(cfg.ServiceName, d.Name)] = &d.Meaning
-	}
-	for name, family := range declared.zeros {
-		family.Help = declared.help[name]
 	}
 	return declared
 }

@@ -1,10 +1,14 @@
 package metric
 
 import (
+	"net/http"
 	"sync/atomic"
 
 	"github.com/hashicorp/go-metrics"
 )
+
+// Exporter returns the response to a Prometheus scrape, in the format that the request accepts.
+type Exporter func(*http.Request) (body []byte, contentType string)
 
 // Scraped is a gauge that is computed when Prometheus scrapes the agent. No sink retains its series, so they disappear with their subject.
 type Scraped struct {
