@@ -579,6 +579,7 @@ func methodRequests(t *testing.T, ids map[string]string) map[string]wire.Request
 		"ConfigEntry.Delete":                     &wire.ConfigEntryRequest{Op: wire.ConfigEntryDelete, Entry: entry},
 		"ConfigEntry.ResolveServiceConfig":       &wire.ServiceConfigRequest{Name: "web"},
 		"Intention.Apply":                        &wire.IntentionRequest{Op: wire.IntentionUpsert, Intention: &wire.Intention{SourceName: "c", DestinationName: "web", Action: "deny"}},
+		"Intention.ApplyByName":                  &wire.IntentionRequest{Op: wire.IntentionUpsert, Intention: &wire.Intention{SourceName: "c", DestinationName: "web", Action: "deny"}},
 		"Intention.ApplyCAS":                     &wire.IntentionRequest{Op: wire.IntentionUpsert, Intention: &wire.Intention{SourceName: "c", DestinationName: "web", Action: "deny"}},
 		"Intention.Get":                          &wire.IntentionQueryRequest{Exact: &wire.IntentionPair{SourceName: "a", DestinationName: "web"}},
 		"Intention.Match":                        &wire.IntentionQueryRequest{Match: &wire.IntentionMatch{Type: "destination", Entries: []wire.IntentionMatchEntry{{Name: "web"}}}},

@@ -197,7 +197,7 @@ func (r *request) applyIntention(op wire.IntentionOp, i *wire.Intention) (id str
 		err = r.invokeCAS(operations.IntentionApplyCAS, args, &i.ModifyIndex, &id)
 		return id, err
 	case i.ID == "" && op != wire.IntentionCreate:
-		return "", r.access().ApplyIntentionByName(r.Context(), args)
+		return "", r.access().ApplyIntentionByName(r.Context(), operations.IntentionApplyByName, args)
 	default:
 		return r.access().ApplyIntention(r.Context(), args)
 	}

@@ -239,7 +239,8 @@ func TestEveryWriteHasAGenerator(t *testing.T) {
 
 // operationsWithoutOwnEntries do not change the state, or only by calling write endpoints.
 var operationsWithoutOwnEntries = []string{
-	"Catalog.Maintenance", "Intention.Apply", "Intention.ApplyCAS", "ConnectCA.Rotate", "ConnectCA.Sign", "ConnectCA.SignIntermediate", "ConnectCA.Status", "Mesh.ReportTroubles", "Mesh.Troubles",
+	"Catalog.Maintenance", "Intention.Apply", "Intention.ApplyByName", "Intention.ApplyCAS",
+	"ConnectCA.Rotate", "ConnectCA.Sign", "ConnectCA.SignIntermediate", "ConnectCA.Status", "Mesh.ReportTroubles", "Mesh.Troubles",
 	"Operator.AutopilotState", "Operator.ServerHealth", "Operator.RaftGetConfiguration", "Operator.RaftRemovePeerByAddress",
 	"Operator.RaftRemovePeerByID", "Operator.TransferLeader", "Peering.Describe", "PreparedQuery.Execute", "PreparedQuery.ExecuteRemote",
 	"PreparedQuery.Explain", "Session.Renew", "Health.ServiceDigests", operations.AutoConfigure.Name(), operations.ACLOIDCAuthURL.Name(),

@@ -37,10 +37,16 @@ func (a Access) ApplyIntention(ctx context.Context, args *wire.IntentionRequest)
 
 // ApplyIntentionByName sets or deletes the intention for a source and a destination. Check-and-set needs the primary datacenter's
 // index, so an agent that cannot be sure which datacenter that is lets the servers forward the whole change.
-func (a Access) ApplyIntentionByName(ctx context.Context, args *wire.IntentionRequest) error {
+// byName is IntentionApply under a method name that Consul lacks.
+func (a Access) ApplyIntentionByName(ctx context.Context, byName *Operation[wire.IntentionRequest, string], args *wire.IntentionRequest) error {
 	// Consul's leaders confuse a local source with a cluster peer's source of the same name, so their clients write the entry themselves.
 	withConsul := slices.ContainsFunc(a.servers(a.cfg.Datacenter), func(s messages.Server) bool { return s.Consul })
 	if a.cfg.ACL.IsPrimary(a.cfg.Datacenter) && (a.OtherDatacenter(args.Datacenter) != "" || a.cfg.Client && !withConsul) {
+		if a.OtherDatacenter(args.Datacenter) == "" && a.PrimaryDatacenter() == a.cfg.Datacenter { // Consul would log the unknown method
+			if err := Do(ctx, a, byName, args, new(string)); !wire.IsUnknownMethod(err) {
+				return err
+			}
+		}
 		// Consul rejects a source in a cluster peer.
 		err := a.checkPeerSources(ctx, args)
 		if err == nil {

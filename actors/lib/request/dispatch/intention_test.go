@@ -11,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/request/operations"
 	"github.com/actor-consul/consul/actors/lib/state"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -133,9 +134,47 @@ func TestIntentionInOtherDatacenterSparesPeerSource(t *testing.T) {
 		})
 		c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}})
 		i := &wire.Intention{SourceName: tt.source, DestinationName: "db", Action: "allow"}
-		err := c.inv.As(anonymous).ApplyIntentionByName(t.Context(), &wire.IntentionRequest{Datacenter: "dc2", Op: wire.IntentionUpsert, Intention: i})
+		err := c.inv.As(anonymous).ApplyIntentionByName(t.Context(), operations.IntentionApplyByName, &wire.IntentionRequest{Datacenter: "dc2", Op: wire.IntentionUpsert, Intention: i})
 		if (err != nil) != (tt.want == "") || written != tt.want {
 			t.Errorf("%+v: written with %q, error %v", tt, written, err)
+		}
+	}
+}
+
+// TestIntentionByNameChecksOnlyOtherLeaders writes a local source whose name is also that of a peer's source. No tag shows that the
+// local servers forward it to a Consul leader.
+func TestIntentionByNameChecksOnlyOtherLeaders(t *testing.T) {
+	for consul, want := range map[bool]string{
+		false: "Intention.ApplyByName",
+		true:  "Intention.ApplyByName ConfigEntry.Get Intention.Apply ConfigEntry.List ConfigEntry.Apply",
+	} {
+		entry := &wire.ServiceIntentions{Kind: wire.IntentionKind, Name: "db", Sources: []*api.SourceIntention{{Name: "web", Peer: "east", Action: "deny"}}}
+		var called []string
+		c := newCallingAgent(true, func(cfg *dispatch.Config) {
+			cfg.Call = func(_ context.Context, _, method string, _ wire.Request, reply any) error {
+				called = append(called, method)
+				switch reply := reply.(type) {
+				case *wire.ConfigEntryResponse:
+					reply.Entry = entry
+				case *wire.IndexedConfigEntries:
+					reply.Entries = []wire.ConfigEntry{entry}
+				case *bool:
+					*reply = true
+				case *string:
+					if method == "Intention.Apply" { // the probe
+						return wire.RemoteError(wire.ErrIntentionPeer.Error())
+					} else if consul {
+						return wire.RemoteError("rpc error making call: rpc: can't find method " + method)
+					}
+				}
+				return nil
+			}
+		})
+		c.routes.Publish(&messages.Routes{Servers: map[string][]messages.Server{"dc1": {serverAt("dc1", "10.0.0.1:8300")}}})
+		i := &wire.Intention{SourceName: "web", DestinationName: "db", Action: "allow"}
+		err := c.inv.As(anonymous).ApplyIntentionByName(t.Context(), operations.IntentionApplyByName, &wire.IntentionRequest{Datacenter: "dc1", Op: wire.IntentionUpsert, Intention: i})
+		if got := strings.Join(called, " "); err != nil || got != want {
+			t.Errorf("Consul leader %t: called %s, error %v", consul, got, err)
 		}
 	}
 }

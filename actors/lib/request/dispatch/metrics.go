@@ -33,6 +33,7 @@ var timed = map[string]metric.Timer{
 	"ConfigEntry.Get":             metric.ConfigEntryGet,
 	"ConfigEntry.List":            metric.ConfigEntryList,
 	"Intention.Apply":             metric.IntentionApply,
+	"Intention.ApplyByName":       metric.IntentionApply,
 	"KVS.Apply":                   metric.KVSApply,
 	"PreparedQuery.Apply":         metric.QueryApply,
 	"PreparedQuery.Execute":       metric.QueryExecute,

@@ -14,7 +14,7 @@ import (
 
 // All lists every operation that port 8300 serves.
 var All = slices.Concat(dispatch.Operations, []endpoint.Method{
-	ACLLogin, ACLOIDCAuthURL, ACLOIDCCallback, AutoConfigure, IntentionApplyCAS,
+	ACLLogin, ACLOIDCAuthURL, ACLOIDCCallback, AutoConfigure, IntentionApplyByName, IntentionApplyCAS,
 	CredentialsSync, CredentialsStatus, CredentialsRotate, CredentialsRemove, JoinTokenCreate, JoinTokenList, JoinTokenRevoke,
 	Maintenance, PeeringEstablish, PeeringDescribe, ReportProxyErrors, ProxyErrors, catalogProxies, ReportTraffic, Traffic,
 	operatorStatus, reportStatus, SnapshotStored, recordBackup, operatorTop,
