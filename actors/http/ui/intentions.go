@@ -88,8 +88,8 @@ func intentions(r *pageRequest) (any, error) {
 	}
 	m, _ := r.mesh(false) // servers of Consul have no map; the list needs none
 	words := r.search()
-	found := m.intentionRows(all, func(i intentionRow) bool {
-		return len(words) == 0 || words.matches(i.Source().String(), i.DestinationName, i.Description, intentionText(i.Intention), string(i.Access))
+	found := matching(words, m.intentionRows(all), func(i intentionRow) []string {
+		return []string{i.Source().String(), i.DestinationName, i.Description, intentionText(i.Intention), string(i.Access)}
 	})
 	slices.SortStableFunc(found, func(a, b intentionRow) int { return cmp.Compare(a.place(), b.place()) })
 	unused := slices.DeleteFunc(slices.Clone(found), func(i intentionRow) bool { return !i.Unused() })
@@ -121,17 +121,15 @@ func intentions(r *pageRequest) (any, error) {
 	return view, nil
 }
 
-// intentionRows returns the intentions that are wanted.
-func (m *meshMap) intentionRows(all []*wire.Intention, wanted func(intentionRow) bool) (rows []intentionRow) {
+// intentionRows returns the intentions with their use and their effect.
+func (m *meshMap) intentionRows(all []*wire.Intention) (rows []intentionRow) {
 	open, closed := mesh.NewDecisions(all, m != nil && !m.DefaultAllow), sync.OnceValue(func() *mesh.Decisions { return mesh.NewDecisions(all, true) })
 	for _, i := range all {
 		row := intentionRow{i, m.use(i.Source(), i.DestinationName), open.Access(i.Source(), i.DestinationName)}
 		if m == nil && row.Access != closed().Access(i.Source(), i.DestinationName) { // without a map, the default policy is unknown
 			row.Access = mesh.AccessSome
 		}
-		if wanted(row) {
-			rows = append(rows, row)
-		}
+		rows = append(rows, row)
 	}
 	return rows
 }
@@ -165,8 +163,8 @@ func serviceIntentions(r *pageRequest) (any, error) {
 			view.Faults = m.denials(s)
 		}
 	}
-	view.In, view.InMore = cut(r, m.intentionRows(in[head.Name], func(intentionRow) bool { return true }))
-	view.Out, view.OutMore = cut(r, m.intentionRows(out[head.Name], func(i intentionRow) bool { return i.SourcePeer == "" }))
+	view.In, view.InMore = cut(r, m.intentionRows(in[head.Name]))
+	view.Out, view.OutMore = cut(r, slices.DeleteFunc(m.intentionRows(out[head.Name]), func(i intentionRow) bool { return i.SourcePeer != "" }))
 	return view, nil
 }
 

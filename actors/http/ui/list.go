@@ -48,6 +48,11 @@ func (s search) matches(texts ...string) bool {
 	return true
 }
 
+// matching removes the rows that lack a word. Without a search, it builds no row's texts.
+func matching[Row any](s search, rows []Row, texts func(Row) []string) []Row {
+	return slices.DeleteFunc(rows, func(row Row) bool { return len(s) > 0 && !s.matches(texts(row)...) })
+}
+
 // metaTexts returns metadata as texts to search: key=value.
 func metaTexts(meta map[string]string) []string {
 	all := make([]string, 0, len(meta))

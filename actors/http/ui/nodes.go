@@ -102,9 +102,9 @@ func nodes(r *pageRequest) (any, error) {
 	for _, s := range summaries {
 		tags = append(tags, s.Tags...)
 	}
-	words, instances := r.search(), r.instancesWith(tags)
-	rows := slices.DeleteFunc(nodeRows(all, summaries, f), func(n *nodeRow) bool {
-		return len(words) > 0 && !words.matches(slices.Concat(metaTexts(n.Meta), n.Services, instances.nodes[n.Node.Node], []string{n.Node.Node, n.Address, n.ID})...)
+	instances := r.instancesWith(tags)
+	rows := matching(r.search(), nodeRows(all, summaries, f), func(n *nodeRow) []string {
+		return slices.Concat(metaTexts(n.Meta), n.Services, instances.nodes[n.Node.Node], []string{n.Node.Node, n.Address, n.ID})
 	})
 	problems, statusErr := r.nodeProblems()
 	members := r.membersByName()

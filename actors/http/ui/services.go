@@ -71,12 +71,12 @@ func services(r *pageRequest) (any, error) {
 		}
 	}
 	view := servicesView{Any: len(rows) > 0}
-	words, meta := r.search(), r.instancesWith(nil)
-	rows = slices.DeleteFunc(rows, func(row serviceRow) bool {
+	meta := r.instancesWith(nil)
+	rows = matching(r.search(), rows, func(row serviceRow) []string {
 		if row.PeerName != "" {
-			return !words.matches(slices.Concat([]string{row.Name, row.PeerName}, row.Tags, row.Nodes)...)
+			return slices.Concat([]string{row.Name, row.PeerName}, row.Tags, row.Nodes)
 		}
-		return len(words) > 0 && !words.matches(slices.Concat([]string{row.Name}, row.Tags, row.Nodes, row.ExternalSources, meta.services[row.Name])...)
+		return slices.Concat([]string{row.Name}, row.Tags, row.Nodes, row.ExternalSources, meta.services[row.Name])
 	})
 	rows, view.Tabs = byStatus(r, rows, serviceRow.Status)
 	view.Tabs = worded(view.Tabs)

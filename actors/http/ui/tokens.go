@@ -48,8 +48,8 @@ func tokens(r *pageRequest) (any, error) {
 		return nil, err
 	}
 	words := r.search()
-	found := slices.DeleteFunc(all, func(t tokenRow) bool {
-		return len(words) > 0 && !words.matches(append(t.Sources(), t.Name(), t.Description, t.AccessorID, t.AuthMethod)...)
+	found := matching(words, all, func(t tokenRow) []string {
+		return append(t.Sources(), t.Name(), t.Description, t.AccessorID, t.AuthMethod)
 	})
 	view := tokensView{}
 	if r.Secure() && len(words) == 0 && r.Param("all") == "" {
