@@ -46,6 +46,8 @@ func TestFirstReadCachesItsToken(t *testing.T) {
 		{"GET /v1/kv/denied", 0, http.StatusForbidden, 1},
 		{"GET /v1/kv/a", 100_000, http.StatusOK, 2}, // too large for a header, so it is omitted as by an older server
 		{"GET /v1/kv/a?index=1", 0, http.StatusOK, 2},
+		{"GET /v1/catalog/register", 0, http.StatusMethodNotAllowed, 1},
+		{"GET /v1/kv/" + strings.Repeat("k", 55_000), 14_000, http.StatusForbidden, 2}, // the error fills the header
 		{"GET /v1/agent/self", 0, http.StatusOK, 1},
 	} {
 		var calls int64

@@ -100,6 +100,7 @@ func (a *api) ServeHTTP(w http.ResponseWriter, hr *http.Request) {
 	r := &request{Request: hr, api: a, out: out, start: time.Now()}
 	defer a.finish(out, r)
 	r.identify()
+	defer r.identifyLate() // for a request that is rejected early
 	r.memory = r.openAccount()
 	limitUnreadBody(w, hr, a.cfg.Limits.BodyTimeout)
 	a.setCommonHeaders(out.Header())

@@ -47,9 +47,9 @@ var forwardedReads = []string{
 }
 
 // mayIdentifyLater reports whether the request is a short read with a new token, and loses nothing in its address's share. A server
-// can then send the token with its response, which saves a call.
+// can then send the token with its response, which saves a call. The audit log needs the token first.
 func (r *request) mayIdentifyLater(secret string) bool {
-	return r.Method == http.MethodGet && hasAnyPrefix(r.URL.Path, forwardedReads) &&
+	return r.Method == http.MethodGet && r.api.auditor == nil && hasAnyPrefix(r.URL.Path, forwardedReads) &&
 		r.api.cfg.Invoker.MayIdentifyLater(secret, fair.Caller{Address: r.address}) &&
 		!transport.InExcess(r.Request) && !slices.ContainsFunc([]string{"index", "token"}, r.URL.Query().Has)
 }
@@ -58,7 +58,7 @@ func (r *request) mayIdentifyLater(secret string) bool {
 // token that a client has used.
 func (r *request) identifyLate() {
 	if r.newToken != "" {
-		r.owner = r.api.cfg.Invoker.AwaitAccessor(r.newToken, identifyTimeout)
+		r.owner, r.newToken = r.api.cfg.Invoker.AwaitAccessor(r.newToken, identifyTimeout), ""
 		r.share.Identified(r.owner)
 		transport.Refused(r.Request, r.owner) // claims the connection, which is not in excess
 	}

@@ -381,11 +381,14 @@ func (s *callStream) encode(call *call, shared *querycache.Answer, err error) (_
 		}
 		resp.Error, reply, trailer, size = err.Error(), struct{}{}, nil, 0
 	}
+	if len(resp.Error) > frame.MaxHeader/2 {
+		resp.Token = nil
+	}
 	resp.TrailerSize = len(trailer)
 	m, err := frame.NewMessage(&resp, reply, int(size)+len(resp.ServiceMethod)+len(resp.Error)+headerSize)
 	call.memory.Keep(int64(len(m.Bytes()) + len(trailer)))
 	if err != nil {
-		resp.Error = "the reply cannot be encoded: " + err.Error()
+		resp.Error, resp.Token = "the reply cannot be encoded: "+err.Error(), nil
 		m, err = frame.NewMessage(&resp, struct{}{}, 0)
 	}
 	return m, trailer, err

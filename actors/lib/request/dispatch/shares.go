@@ -33,8 +33,10 @@ type NewTokens interface {
 }
 
 // MayIdentifyLater reports whether a token is new, and its request would get the same treatment in the given share as in the token's own.
+// A secondary datacenter's server may have to wait for the primary, and a later lookup would add its own wait to that.
 func (inv *Invoker) MayIdentifyLater(secret string, share fair.Caller) bool {
-	return inv.cfg.NewTokens != nil && inv.cfg.NewTokens.IsNew(secret) && inv.rates.Load().client == nil && inv.scheduler.Idle(share)
+	return inv.cfg.NewTokens != nil && inv.cfg.NewTokens.IsNew(secret) && inv.PrimaryDatacenter() == inv.cfg.Datacenter &&
+		inv.rates.Load().client == nil && inv.scheduler.Idle(share)
 }
 
 // tokenReceiver returns the function that caches the caller's token, or nil if the call need not ask for it.

@@ -73,7 +73,11 @@ func (r *Request) Caller() Caller {
 func (r *Request) Forwarded() { r.forwarded = true }
 
 // Identified records the token of a request that began in its address's share. It must not run concurrently with Flush or End.
-func (r *Request) Identified(accessor string) { r.accessor = accessor }
+func (r *Request) Identified(accessor string) {
+	if r != nil {
+		r.accessor = accessor
+	}
+}
 
 // Received records the size of the request's body.
 func (r *Request) Received(bytes int) {
