@@ -13,7 +13,7 @@ import (
 func TestBlankSelectorsSendNothing(t *testing.T) {
 	lines := []string{"lock / true", "lock jobs _", "exec _", "force-leave _", "intention delete web _", "kv import -prefix=/ a:_1", "event -name=a -node=_"}
 	for name, selectors := range cli.CommandSelectors {
-		operands := map[string]string{"exec": " true", "kv import": " a:_1", "operator feature set": " a enabled"}[name]
+		operands := map[string]string{"apply": " a", "diff": " a", "export": " a", "exec": " true", "kv import": " a:_1", "operator feature set": " a enabled"}[name]
 		for _, flag := range selectors.Flags {
 			lines = append(lines, name+" -"+flag+"="+operands)
 		}

@@ -1,9 +1,6 @@
 package config
 
-import (
-	"fmt"
-	"strings"
-)
+import "fmt"
 
 // Term is a key or a string value of a file, with its line.
 type Term struct {
@@ -14,11 +11,7 @@ type Term struct {
 // ParseOutlined is ParseObject that also returns the file's terms in their order, so that a later error can name a line. It rejects a
 // key whose second value would replace the first, as in a file with two config entries.
 func ParseOutlined(source string, data []byte) (object map[string]any, terms []Term, err error) {
-	format := formatHCL
-	if strings.HasSuffix(source, ".json") {
-		format = formatJSON
-	}
-	n, bad := parse(source, format, data)
+	n, bad := parse(source, formatHCL, data)
 	if bad == nil {
 		bad = n.outline(&terms)
 	}

@@ -107,9 +107,9 @@ func TestSnapshotAgentTable(t *testing.T) {
 	}
 }
 
-// TestBackupManual loads the example of docs/guides/backup.md.
+// TestBackupManual loads the example of docs/reference/backups.md.
 func TestBackupManual(t *testing.T) {
-	text, err := os.ReadFile("../../../docs/guides/backup.md")
+	text, err := os.ReadFile("../../../docs/reference/backups.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -91,13 +91,13 @@ func allowingPermissive(mesh wire.ConfigEntry) wire.ConfigEntry {
 }
 
 // heldMeshEntry returns the mesh entry to keep until the last write, or nil. It is needed if the target both enables permissive mTLS and
-// forbids enabling it, as a copy of a cluster may. A local entry that already forbids it is respected.
+// forbids enabling it, as a copy of a cluster may. A local mesh entry that forbids it is respected. Without one, only new entries qualify.
 func heldMeshEntry(local, target Set) wire.ConfigEntry {
 	if target[meshKey] == nil || allowsPermissive(target) || local[meshKey] != nil && !allowsPermissive(local) {
 		return nil
 	}
 	for key, e := range target {
-		if isPermissive(e) && !isPermissive(local[key]) {
+		if isPermissive(e) && (local[key] == nil || !isPermissive(local[key]) && allowsPermissive(local)) {
 			return allowingPermissive(target[meshKey])
 		}
 	}

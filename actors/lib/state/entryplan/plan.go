@@ -70,7 +70,10 @@ func New(view *state.View, local, target Set, o Options) Plan {
 	}
 	var direct *planner
 	for rebuilt := (scope{}); ; {
-		p := &planner{Options: o, sandbox: view.ConfigSandbox(), local: local, current: maps.Clone(local), errs: map[Key]error{}}
+		p := &planner{Options: o, sandbox: view.ConfigSandbox(), current: maps.Clone(local), errs: map[Key]error{}}
+		if o.AsClient {
+			p.target, p.listeners = target, target.MismatchedListeners()
+		}
 		blocked := p.run(local, target, rebuilt)
 		if len(blocked) == 0 {
 			return Plan{Writes: p.writes, Reached: p.current}
@@ -86,10 +89,13 @@ func New(view *state.View, local, target Set, o Options) Plan {
 type planner struct {
 	Options
 	sandbox *state.ConfigSandbox
-	local   Set
 	current Set
 	writes  []*wire.ConfigEntryRequest
 	errs    map[Key]error // the latest rejection of each entry
+
+	// With AsClient, a service stays TCP until the target's TCP listeners for it are written.
+	target    Set
+	listeners map[Key][]Key
 }
 
 // run plans the writes from the local entries to the target, and returns the changes that remain blocked. The routing of the services in
@@ -171,6 +177,11 @@ func (p *planner) put(key Key, e wire.ConfigEntry) bool {
 }
 
 func (p *planner) try(r *wire.ConfigEntryRequest) error {
+	for _, gateway := range p.listeners[KeyOf(r.Entry.GetKind(), r.Entry.GetName())] {
+		if !Same(p.current[gateway], p.target[gateway]) {
+			return fmt.Errorf("%s has a TCP listener for this service", gateway)
+		}
+	}
 	if p.AsClient {
 		// Only Consul's rules reject a proxy-defaults entry that breaks a chain. While all chains are valid, both sets of rules agree.
 		if err := p.sandbox.View().AdmitConfigEntry(r, p.WithConsul || r.Entry.GetKind() == api.ProxyDefaults); err != nil {

@@ -85,8 +85,9 @@ func (p *planner) rebuild(target Set, s scope) {
 	p.apply(unlinked)
 	p.reach(target.With(unlinked))
 	for _, key := range gateways.Ordered() {
-		// A TCP listener may lead to a service that became HTTP later, but it cannot be written while the service is HTTP.
-		if !p.write(key, gateways[key]) {
+		// A TCP listener may lead to a service that became HTTP later, but it cannot be written while the service is HTTP. A client's
+		// listener may simply have the wrong protocol.
+		if !p.write(key, gateways[key]) && !p.AsClient {
 			p.apply(p.listenerProtocols(find[*api.IngressGatewayConfigEntry](gateways, key), s))
 			p.write(key, gateways[key])
 		}
@@ -111,12 +112,10 @@ func (p *planner) listenerProtocols(gateway *api.IngressGatewayConfigEntry, s sc
 	changes := Set{}
 	for _, listener := range gateway.Listeners {
 		for _, service := range listener.Services {
-			key, protocol := KeyOf(api.ServiceDefaults, service.Name), cmp.Or(listener.Protocol, "tcp")
-			if !s[key.Name] || key.Name == wire.WildcardName || p.AsClient && protocol != p.local.protocol(service.Name) {
-				continue // a client's listener may simply have the wrong protocol
+			if key := KeyOf(api.ServiceDefaults, service.Name); s[key.Name] && key.Name != wire.WildcardName {
+				defaults := cmp.Or[wire.ConfigEntry](p.current[key], &api.ServiceConfigEntry{Kind: key.Kind, Name: service.Name})
+				changes[key] = edited(defaults, func(e *api.ServiceConfigEntry) { e.Protocol = cmp.Or(listener.Protocol, "tcp") })
 			}
-			defaults := cmp.Or[wire.ConfigEntry](p.current[key], &api.ServiceConfigEntry{Kind: key.Kind, Name: service.Name})
-			changes[key] = edited(defaults, func(e *api.ServiceConfigEntry) { e.Protocol = protocol })
 		}
 	}
 	return changes

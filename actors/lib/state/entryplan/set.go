@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/actors/lib/mesh/discoverychain"
 	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
@@ -81,9 +83,20 @@ func (s Set) Has(kind string) bool {
 	return false
 }
 
-// protocol returns a service's protocol.
-func (s Set) protocol(service string) string {
-	return discoverychain.Entries(func(kind, name string) wire.ConfigEntry { return wire.PlainEntry(s[KeyOf(kind, name)]) }).Protocol(service)
+// MismatchedListeners returns the ingress gateways that have a TCP listener for a service with another protocol, by the key of that
+// service's defaults. The state keeps such a gateway, but accepts it only while the service is TCP.
+func (s Set) MismatchedListeners() map[Key][]Key {
+	entries := discoverychain.Entries(func(kind, name string) wire.ConfigEntry { return wire.PlainEntry(s[KeyOf(kind, name)]) })
+	gateways := map[Key][]Key{}
+	for key := range s {
+		for _, l := range cmp.Or(find[*api.IngressGatewayConfigEntry](s, key), new(api.IngressGatewayConfigEntry)).Listeners {
+			if l.Protocol == "tcp" && len(l.Services) == 1 && entries.Protocol(l.Services[0].Name) != "tcp" {
+				defaults := KeyOf(api.ServiceDefaults, l.Services[0].Name)
+				gateways[defaults] = append(gateways[defaults], key)
+			}
+		}
+	}
+	return gateways
 }
 
 // Ordered returns the keys of a set of changes in the order that most likely succeeds: deletions, the mesh entry, and then the order in

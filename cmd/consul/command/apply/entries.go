@@ -126,8 +126,13 @@ func (s *entrySection) offer(e wire.ConfigEntry, f *file, sc *scope) error {
 	return s.source.declare(o, f)
 }
 
+// selectsByKind reports whether a scope selects config entries by their own paths, so that any file may hold one.
+func selectsByKind(sc *scope) bool {
+	return slices.ContainsFunc(configentry.WritableKinds, func(kind string) bool { return sc.touches(kindDir(kind)) })
+}
+
 func (s *entrySection) load(f *file, sc *scope) error {
-	if !sc.has(f.path) && !slices.ContainsFunc(configentry.WritableKinds, func(kind string) bool { return sc.touches(kindDir(kind)) }) {
+	if !sc.has(f.path) && !selectsByKind(sc) {
 		return nil // an error in another team's file does not matter
 	}
 	raw, err := f.parse()

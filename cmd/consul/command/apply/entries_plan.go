@@ -47,6 +47,11 @@ func (s *entrySection) plan(ctx context.Context, p *plan) error {
 		}
 		return s.objectOf(rejected.Key).fail(err)
 	}
+	for _, gateways := range planned.Reached.MismatchedListeners() {
+		for _, key := range slices.DeleteFunc(gateways, func(key entryplan.Key) bool { return changes[key] == nil }) {
+			p.notes = append(p.notes, s.objectOf(key).path+" has a TCP listener for a service that is not TCP; check the listener's Protocol")
+		}
+	}
 	steps := s.steps(p.cluster, planned.Writes)
 	p.steps = append(p.steps, steps...)
 	return cmp.Or(s.checkTemporary(p, steps, manages), s.checkProxyDefaults(ctx, p.cluster, local, planned.Writes))
@@ -76,7 +81,11 @@ func (s *entrySection) checkTemporary(p *plan, steps []step, manages func(*entry
 			return fmt.Errorf("%s, and ACLs hide entries that may depend on it; use a token that can read all of %s", problem, strings.Join(s.hidden, ", "))
 		}
 		announced[w.path] = true
-		p.notes = append(p.notes, "The change needs a temporary version of "+w.path)
+		note := "The change needs a temporary version of " + w.path
+		if isWithin(w.path, kindDir(api.MeshConfig)) {
+			note += ", which allows enabling permissive mTLS"
+		}
+		p.notes = append(p.notes, note)
 	}
 	return nil
 }
@@ -96,7 +105,7 @@ func (s *entrySection) checkProxyDefaults(ctx context.Context, c *cluster, local
 		}
 		if names, err := state.InvalidChainsAmong(slices.Collect(maps.Values(others))); err != nil && c.hasServer(ctx, "1.16.") {
 			return s.objectOf(key).fail(fmt.Errorf("Consul 1.16 rejects this write while routing depends on the entry's protocol; "+
-				"first set Protocol in the service-defaults of %s", names))
+				"in a separate run, first give the services their own Protocol in service-defaults (affected: %s)", names))
 		}
 	}
 	return nil

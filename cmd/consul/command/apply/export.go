@@ -30,8 +30,8 @@ external nodes to DIR, for "consul diff" and "consul apply". DIR must be new or
 empty. Tokens and private keys are omitted, but values may contain secrets.
 
   kv/app/port            the key app/port, byte for byte
-  kv/shop.kv.yaml        keys below shop/, as for "consul kv import"; or .kv.json
-  config/                config entries, one in each file, as for "config write"
+  kv/shop.kv.yaml        keys below shop/, as for "kv import"; or .kv.json
+  config/                one entry in each file, as for "config write"
   acl/policies/NAME.hcl  a policy's rules; NAME.json holds the whole policy
   acl/roles/NAME.json    a role
   queries/NAME.json      a prepared query

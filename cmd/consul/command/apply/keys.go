@@ -72,6 +72,16 @@ func (s *keySection) dir() string                 { return keysDir }
 func (s *keySection) records() []wire.MessageType { return []wire.MessageType{wire.KVSRequestType} }
 func (s *keySection) isEmpty() bool               { return s.sides.isEmpty() && len(s.managed) == 0 }
 
+// isIgnored reports whether the source has an ignored file or directory on a key's path.
+func (s *keySection) isIgnored(key string) bool {
+	for path := range pathsOf(key) {
+		if s.ignored[keysDir+strings.TrimSuffix(path, "/")] {
+			return true
+		}
+	}
+	return false
+}
+
 func (s *keySection) manage(key string) {
 	if prefix := firstLevel(key); prefix != "" {
 		s.managed[prefix] = true
@@ -85,6 +95,9 @@ func (s *keySection) offer(pair *api.KVPair, f *file, sc *scope) error {
 	}
 	if !utf8.ValidString(pair.Key) {
 		return fmt.Errorf("the key %+q is not valid UTF-8, so the API cannot list it; select other keys with -only", pair.Key)
+	}
+	if isSemaphore(pair) {
+		return fmt.Errorf("the key %q belongs to a semaphore; remove it from the file", pair.Key)
 	}
 	s.manage(pair.Key)
 	return s.source.declare(o, f)
@@ -151,8 +164,8 @@ func (s *keySection) restore(f *file, view *state.View, sc *scope) error {
 func (s *keySection) plan(_ context.Context, p *plan) error {
 	for _, was := range s.cluster.sorted() {
 		switch next := s.source.get(was.path); {
-		case next == nil && s.ignored[was.path]:
-			was.kept = "files with its name are ignored, so put it into a .kv.json file"
+		case next == nil && s.isIgnored(was.value.Key):
+			was.kept = "its file is ignored, so put it into a .kv.json file"
 		case next == nil || was.kept == "" || next.content == was.content:
 		case next.file.isSnapshot() || isSemaphore(was.value):
 			p.notes = append(p.notes, fmt.Sprintf("Keeping %s: %s", was.path, was.kept))

@@ -233,6 +233,9 @@ func (s *nodeSection) export(e *export, sc *scope) {
 			e.objects++
 		case item.Check != nil:
 			item.Check.Output = ""
+			if !wire.ValidStatus(item.Check.Status) { // it has the same effect
+				item.Check.Status = wire.HealthCritical
+			}
 			f.Checks = append(f.Checks, item.Check)
 			e.objects++
 		}

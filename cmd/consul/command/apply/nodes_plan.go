@@ -41,7 +41,7 @@ func (s *nodeSection) plan(_ context.Context, p *plan) error {
 			err = cmp.Or(definition.PortRange(item.Service), wire.ValidateWeights(item.Service.Weights), wire.ValidateServiceMeta(item.Service.Kind, item.Service.Meta))
 		case item.Check.CheckID == "":
 			err = errors.New("the check has no name; set CheckID or Name")
-		case item.Check.Status != "" && !wire.ValidStatus(item.Check.Status):
+		case item.Check.Status != "" && !next.file.isSnapshot() && !wire.ValidStatus(item.Check.Status):
 			err = fmt.Errorf("invalid Status %q; use passing, warning or critical", item.Check.Status)
 		case was != nil:
 			item.Check.Status, item.Check.Output = was.value.Check.Status, was.value.Check.Output
@@ -84,7 +84,7 @@ func (s *nodeSection) plan(_ context.Context, p *plan) error {
 func (s *nodeSection) checkNode(n *wire.Node, owners map[string]string) error {
 	id := strings.ToLower(n.ID)
 	switch owner, taken := owners[id]; {
-	case s.agents[canonical(nodePath(n.Node))]:
+	case s.agents[canonical(nodePath(n.Node))] || isSynced(n):
 		return errors.New("the node belongs to an agent or a controller, which would undo any change; register its services there")
 	case id != "" && taken && !identity.Equal(owner, n.Node):
 		return fmt.Errorf("the ID %q belongs to the node %s, which would be replaced; change or remove the ID", n.ID, owner)

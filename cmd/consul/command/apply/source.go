@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -79,7 +80,7 @@ func loadDirectory(dir string, sections []section, sc *scope, progress *progress
 			all.add(f.fail(errors.New("unknown file; " + layoutHint + ", so keep other files outside this directory")))
 		case !sc.touches(s.dir()):
 		case entry.IsDir():
-			if sc.prune && (s != keys || sc.touches(path+"/")) && isMissingSubmodule(f.name) {
+			if sc.prune && (sc.touches(path+"/") || s.dir() == entriesDir && selectsByKind(sc)) && isMissingSubmodule(f.name) {
 				all.add(f.fail(errors.New("this submodule is not checked out, so -prune would delete its objects; run `git submodule update --init`")))
 			} else if s == keys {
 				all.add(f.fail(keys.loadDirectory(f, sc)))
@@ -112,9 +113,11 @@ func isMissingSubmodule(dir string) bool {
 		return false
 	}
 	dir, _ = filepath.Abs(dir)
+	dir, _ = filepath.EvalSymlinks(dir)
 	for path := ""; dir != filepath.Dir(dir); {
 		dir, path = filepath.Dir(dir), strings.TrimSuffix(filepath.Base(dir)+"/"+path, "/")
-		if modules, _ := textfile.Read(filepath.Join(dir, ".gitmodules")); strings.Contains(string(textfile.UnixLines(modules)), "path = "+path+"\n") {
+		modules, _ := textfile.Read(filepath.Join(dir, ".gitmodules"))
+		if listed, _ := regexp.Match(`(?m)^\s*path\s*=\s*"?`+regexp.QuoteMeta(path)+`"?\s*$`, modules); listed {
 			return true
 		}
 	}

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -33,10 +34,10 @@ func parseYAMLTrees(data []byte) ([]any, error) {
 				return nil, err
 			}
 		}
-		if err := checkNothingDropped(root); err != nil {
+		if err := cmp.Or(checkNothingDropped(root), checkNotCircular(root, map[*yaml.Node]bool{})); err != nil {
 			return nil, err
 		}
-		// The library rejects aliases that are circular or would fill the memory. Its check for repeated names takes quadratic time.
+		// The library rejects aliases that would fill the memory. Its check for repeated names takes quadratic time.
 		var checked any
 		if err := node.Load(&checked, yaml.WithUniqueKeys(false)); err != nil {
 			return nil, err
@@ -70,6 +71,21 @@ func checkNothingDropped(root *yaml.Node) error {
 		}
 		if problem != "" {
 			return fmt.Errorf("line %d: %s; put the value in quotes", node.Line, problem)
+		}
+	}
+	return nil
+}
+
+// checkNotCircular returns an error if an alias refers to a node that contains it. The library misses one in an overridden merge.
+func checkNotCircular(node *yaml.Node, ancestors map[*yaml.Node]bool) error {
+	if ancestors[node.Alias] {
+		return fmt.Errorf("line %d: the anchor of this alias contains itself", node.Line)
+	}
+	ancestors[node] = true
+	defer delete(ancestors, node)
+	for _, child := range node.Content {
+		if err := checkNotCircular(child, ancestors); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -114,16 +130,17 @@ func fromYAML(node *yaml.Node) (any, error) {
 
 // objectFromYAML keeps each name as written, even one such as null. Its own names take precedence over those of a merge key.
 func objectFromYAML(mapping *yaml.Node) (map[string]any, error) {
-	object := map[string]any{}
+	object, seen := map[string]any{}, map[string]bool{}
 	var merged []any
 	for field := range slices.Chunk(mapping.Content, 2) {
 		name := field[0]
 		if name.Kind == yaml.AliasNode {
 			name = name.Alias
 		}
-		if _, repeated := object[name.Value]; repeated {
+		if seen[name.Value] {
 			return nil, fmt.Errorf("line %d: the name %q is already defined", field[0].Line, name.Value)
 		}
+		seen[name.Value] = true
 		if err := checkOmittedValue(mapping, name, field[1]); err != nil {
 			return nil, err
 		}

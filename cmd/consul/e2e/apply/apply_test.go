@@ -78,7 +78,9 @@ func TestErrorsPrecedeTheFirstWrite(t *testing.T) {
 		{"kv/b.kv.yaml", "a: 1\nb: [", "b.kv.yaml: line "},
 		{"kv/b.kv.yaml", "# none", "b.kv.yaml: the file has no object with keys"},
 		{"kv/b.kv.yaml", "a: *secret", "line 1: YAML reads a leading * as an alias"},
-		{"config/a.json", "// mesh\n{}", "a.json:1: invalid JSON"},
+		{"kv/b.kv.yaml", "c:\n  x: 1\n  <<: {x: &z [*z]}", "line 3: the anchor of this alias contains itself"},
+		{"kv/b.kv.yaml", "<<: {a: 1}\n<<: {a: 2}", `line 2: the name "<<" is already defined`},
+		{"nodes/a.json", `{"Address": "a", "NodeMeta": {"synthetic-node": "true"}}`, "belongs to an agent or a controller"},
 		{"EXPORT-INCOMPLETE", "", "the export was interrupted"},
 		{"nodes/a.json", `{"Address": "a", "Service": {}}`, "the service has no name"},
 		{"nodes/a.json", `{"Address": "a", "Check": {"Name": "c", "Status": "pasing"}}`, `invalid Status "pasing"`},
@@ -264,6 +266,12 @@ func TestServersRulesAreNotBypassed(t *testing.T) {
 
 	s.expect(0, "apply "+s.directory("config/g", strings.Replace(gateway, `"Port"`, `"Protocol": "http", "Port"`, 1)))
 	s.expect(0, "diff "+s.save())
+
+	// A cluster can have such a listener, so its copy works, without a temporary protocol that a second run could not repeat.
+	copied := s.directory("config/a", strings.Replace(httpDefaults, "web", "a", 1), "config/b", strings.Replace(httpDefaults, "web", "b", 1), "config/g",
+		`{"Kind": "ingress-gateway", "Name": "g2", "Listeners": [{"Port": 1, "Services": [{"Name": "a"}]}, {"Port": 2, "Protocol": "http", "Services": [{"Name": "b"}]}]}`)
+	s.expect(0, "apply "+copied, "g2 has a TCP listener for a service that is not TCP",
+		"Created config/service-defaults/b\nCreated config/ingress-gateway/g2\nCreated config/service-defaults/a\n")
 }
 
 func TestDataOfOtherProgramsIsKept(t *testing.T) {
@@ -278,10 +286,11 @@ func TestDataOfOtherProgramsIsKept(t *testing.T) {
 	s.expect(0, "export "+t.TempDir(), "Exported 0 objects")
 
 	s.put("jobs/a.bak", "1")
-	dir := s.directory("kv/jobs/a", "1", "kv/jobs/a.bak", "1", "nodes/db.json", `{"Address": "a"}`)
+	s.put("jobs/b.bak/c", "1")
+	dir := s.directory("kv/jobs/a", "1", "kv/jobs/a.bak", "1", "kv/jobs/b.bak/c", "1", "nodes/db.json", `{"Address": "a"}`)
 	s.expect(0, "apply -prune "+dir, "Keeping kv/jobs/worker/.lock", "Keeping kv/jobs/a.bak", "2 created, 0 updated, 0 deleted.")
 
-	repository := s.directory("cluster/kv/jobs/a", "1", ".gitmodules", "[submodule \"b\"]\n\tpath = cluster/kv/jobs/b\n")
+	repository := s.directory("cluster/kv/jobs/a", "1", ".gitmodules", "[submodule \"b\"]\n\tpath=cluster/kv/jobs/b")
 	dir = filepath.Join(repository, "cluster")
 	agenttest.Check(t, os.Mkdir(filepath.Join(dir, "kv/jobs/emptied"), 0o700))
 	s.expect(2, "diff -prune "+dir)
