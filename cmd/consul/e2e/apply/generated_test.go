@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -300,9 +301,12 @@ func TestApplyReachesAnyState(t *testing.T) {
 		s.restore(empty)
 		s.generate(r, kinds, hasValidChains)
 
-		before, after, remaining := configentrytest.AllowedTraffic(s.entries()), configentrytest.AllowedTraffic(target), 0
+		before, after := configentrytest.AllowedTraffic(s.entries()), configentrytest.AllowedTraffic(target)
+		var remaining atomic.Int64 // the writes before the interruption
+		var losesResponse atomic.Bool
 		watched := s.through(func(path string, forward func()) {
-			if remaining--; remaining != -1 || r.IntN(2) == 0 {
+			interrupts := remaining.Add(-1) == -1
+			if !interrupts || losesResponse.Load() {
 				forward()
 			}
 			if strings.HasPrefix(path, "/v1/config") {
@@ -312,17 +316,18 @@ func TestApplyReachesAnyState(t *testing.T) {
 					}
 				}
 			}
-			if remaining == -1 {
+			if interrupts {
 				panic(http.ErrAbortHandler)
 			}
 		})
 		for range 4 {
-			remaining = r.IntN(12)
+			remaining.Store(r.Int64N(12))
+			losesResponse.Store(r.IntN(2) == 0)
 			if output, status := watched.run("apply", "-prune", source); status != 0 && !strings.Contains(output, "Possibly ") {
 				t.Fatalf("seed %d: %s", n, output)
 			}
 		}
-		remaining = -1
+		remaining.Store(-1)
 		watched.expect(0, "apply -prune "+source)
 		s.expectDump(want, fmt.Sprint("seed ", n))
 		s.expect(0, "diff -prune "+source, "No differences.")
