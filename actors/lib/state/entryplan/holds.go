@@ -90,18 +90,18 @@ func allowingPermissive(mesh wire.ConfigEntry) wire.ConfigEntry {
 	return edited(cmp.Or[wire.ConfigEntry](mesh, &api.MeshConfigEntry{}), func(m *api.MeshConfigEntry) { m.AllowEnablingPermissiveMutualTLS = true })
 }
 
-// heldMeshEntry returns the mesh entry to keep until the last write, or nil. It is needed if the target both enables permissive mTLS and
+// holdsMeshEntry reports whether the mesh entry must allow permissive mTLS until the last write, because the target both enables it and
 // forbids enabling it, as a copy of a cluster may. A local mesh entry that forbids it is respected. Without one, only new entries qualify.
-func heldMeshEntry(local, target Set) wire.ConfigEntry {
+func holdsMeshEntry(local, target Set) bool {
 	if target[meshKey] == nil || allowsPermissive(target) || local[meshKey] != nil && !allowsPermissive(local) {
-		return nil
+		return false
 	}
 	for key, e := range target {
 		if isPermissive(e) && (local[key] == nil || !isPermissive(local[key]) && allowsPermissive(local)) {
-			return allowingPermissive(target[meshKey])
+			return true
 		}
 	}
-	return nil
+	return false
 }
 
 func needsJWT(e *wire.ServiceIntentions) bool {

@@ -49,8 +49,8 @@ func (r *Rejection) Unwrap() error { return r.Err }
 
 // New returns the writes that turn the local entries of a view into the target.
 func New(view *state.View, local, target Set, o Options) Plan {
-	if held := heldMeshEntry(local, target); o.AsClient && held != nil {
-		plan := New(view, local, target.With(Set{meshKey: held}), o)
+	if o.AsClient && holdsMeshEntry(local, target) {
+		plan := New(view, local, target.With(Set{meshKey: allowingPermissive(target[meshKey])}), o)
 		if plan.Err == nil {
 			plan.Writes = append(plan.Writes, &wire.ConfigEntryRequest{Op: wire.ConfigEntryUpsert, Entry: target[meshKey]})
 			plan.Reached = plan.Reached.With(Set{meshKey: target[meshKey]})
@@ -119,7 +119,7 @@ func (p *planner) run(local, target Set, rebuilt scope) (blocked Set) {
 // reach writes what differs from a set of entries, and returns the changes that remain blocked.
 func (p *planner) reach(target Set) Set { return p.apply(p.current.ChangesTo(target)) }
 
-// apply writes changes, and retries the rejected ones for as long as another one succeeds. It returns those that remain blocked.
+// apply writes changes, and retries the rejected writes until a pass makes no progress. It returns the changes that remain blocked.
 func (p *planner) apply(changes Set) Set {
 	pending, blocked := changes.Ordered(), maps.Clone(changes)
 	for before := -1; len(pending) != before; {
