@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -55,6 +56,9 @@ type Base struct {
 
 	// ConnectionFlags names the flags that select the agent and the token. Help lists them after the command's own flags.
 	ConnectionFlags []string
+
+	Format   *Choice  // the value of -format, or nil if the command lacks that flag
+	textOnly []string // the flags that -format=json excludes
 }
 
 // NewBase returns a command without flags.
@@ -114,7 +118,7 @@ func (c *Base) Parse(args []string, least, most int) (operands []string, ok bool
 		err = fmt.Errorf("needs %s", c.Operands)
 	case most == 0 && len(operands) > 0 && slices.Contains(ignoreOperands, c.Name):
 		c.UI.Warn(fmt.Sprintf("consul %s: takes no arguments; ignoring %q", c.Name, strings.Join(operands, " ")))
-		return nil, true
+		operands = nil
 	case most == 0 && len(operands) > 0:
 		err = fmt.Errorf("takes no arguments, but was given %q", operands[0])
 	case most > 0 && len(operands) > most && c.FlagsFirst && strings.HasPrefix(operands[most], "-"):
@@ -124,7 +128,7 @@ func (c *Base) Parse(args []string, least, most int) (operands []string, ok bool
 	default:
 		err = CommandSelectors[c.Name].check(c.Flags, operands)
 	}
-	if err != nil {
+	if err = cmp.Or(err, c.checkFormat()); err != nil {
 		c.UsageError(err)
 		return nil, false
 	}
