@@ -1,6 +1,7 @@
 package messages
 
 import (
+	"context"
 	"net/netip"
 	"time"
 )
@@ -47,6 +48,8 @@ type DNSResponder struct {
 	// Answer answers a message of a client, in the size for UDP or for TCP. It may block as long as a query may take. The error
 	// says why the message cannot be read.
 	Answer func(msg []byte, client netip.Addr, tcp bool) ([]byte, error)
+	// Explain runs a query, and returns the part of its course that the question's token may read.
+	Explain func(context.Context, DNSQuestion) (*DNSExplanation, error)
 }
 
 // LeaderChecked reports whether this agent reaches a server that has a working leader.

@@ -277,6 +277,7 @@ func routeRequests(ids map[string]string) map[string]routeRequest {
 		"GET /v1/agent/monitor":               {},
 		"GET /v1/agent/metrics":               {},
 		"GET /v1/agent/connect/ca/leaves":     {},
+		"GET /v1/agent/dns/explain":           {rest: "?name=web.service.consul"},
 		"GET /v1/agent/proxies":               {},
 		"GET /v1/agent/metrics/stream":        {},
 		"GET /v1/agent/services":              {},

@@ -16,6 +16,7 @@ import (
 	"github.com/actor-consul/consul/actors/http"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/rpc"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -60,7 +61,11 @@ func (b *builder) dns() actor.Producer {
 		Rights:     b.dnsRights,
 		DNS:        b.cfg.Settings.DNS,
 		LAN:        &b.lan,
-		Remote:     b.remoteCatalog(),
+		Remote:     b.remoteCatalog(b.dnsAccess),
+		As: func(token string) (acl.Rights, *dns.RemoteCatalog) {
+			access := b.invoker.As(acl.Token(token))
+			return access.Rights(), b.remoteCatalog(func() dispatch.Access { return access })
+		},
 
 		Responder:         &b.responder,
 		TranslateWANAddrs: b.cfg.TranslateWANAddrs,
@@ -82,39 +87,41 @@ func (b *builder) dns() actor.Producer {
 }
 
 // remoteCatalog returns the functions with which DNS looks up names at other servers.
-func (b *builder) remoteCatalog() *dns.RemoteCatalog {
+func (b *builder) remoteCatalog(access func() dispatch.Access) *dns.RemoteCatalog {
 	return &dns.RemoteCatalog{
 		Node: func(ctx context.Context, args *wire.NodeSpecificRequest) (*wire.Node, error) {
 			reply := new(wire.IndexedNodeServices)
-			err := dispatch.ReadFresh(ctx, b.dnsAccess(), endpoint.NodeServices, args, reply)
+			err := dispatch.ReadFresh(ctx, access(), endpoint.NodeServices, args, reply)
 			if err != nil || reply.NodeServices == nil {
 				return nil, err
 			}
 			return reply.NodeServices.Node, nil
 		},
 		Datacenters: func(ctx context.Context) (names []string, err error) {
-			err = dispatch.Do(ctx, b.dnsAccess(), dispatch.ListDatacenters, &wire.DatacentersRequest{}, &names)
+			err = dispatch.Do(ctx, access(), dispatch.ListDatacenters, &wire.DatacentersRequest{}, &names)
 			return names, err
 		},
 		Instances: func(ctx context.Context, args *wire.ServiceSpecificRequest) (wire.CheckServiceNodes, error) {
 			reply := new(wire.IndexedCheckServiceNodes)
-			err := dispatch.ReadFresh(ctx, b.dnsAccess(), endpoint.HealthServiceNodes, args, reply)
+			err := dispatch.ReadFresh(ctx, access(), endpoint.HealthServiceNodes, args, reply)
 			return reply.Nodes, err
 		},
 		VirtualIP: func(ctx context.Context, args *wire.ServiceSpecificRequest) (address string, err error) {
-			err = dispatch.Read(ctx, b.dnsAccess(), endpoint.VirtualIPForService, args, &address)
+			err = dispatch.Read(ctx, access(), endpoint.VirtualIPForService, args, &address)
 			return address, err
 		},
-		AtAddress: b.atAddress,
+		AtAddress: func(ctx context.Context, addr netip.Addr, opts wire.QueryOptions) (node, service string, err error) {
+			return b.atAddress(ctx, access(), addr, opts)
+		},
 	}
 }
 
 // atAddress asks a server for the name of the node that has an address, or else of the service
 // that has it.
-func (b *builder) atAddress(ctx context.Context, addr netip.Addr, opts wire.QueryOptions) (node, service string, err error) {
+func (b *builder) atAddress(ctx context.Context, access dispatch.Access, addr netip.Addr, opts wire.QueryOptions) (node, service string, err error) {
 	nodes, matching := new(wire.IndexedNodes), opts
 	matching.Filter = fmt.Sprintf("Address == %q", addr)
-	err = dispatch.ReadFresh(ctx, b.dnsAccess(), endpoint.ListNodes, &wire.DCSpecificRequest{Datacenter: b.cfg.Node.Datacenter, QueryOptions: matching}, nodes)
+	err = dispatch.ReadFresh(ctx, access, endpoint.ListNodes, &wire.DCSpecificRequest{Datacenter: b.cfg.Node.Datacenter, QueryOptions: matching}, nodes)
 	if err != nil {
 		return "", "", err
 	}
@@ -123,7 +130,7 @@ func (b *builder) atAddress(ctx context.Context, addr netip.Addr, opts wire.Quer
 	}
 	services := new(wire.IndexedServiceNodes)
 	args := &wire.ServiceSpecificRequest{Datacenter: b.cfg.Node.Datacenter, ServiceAddress: addr.String(), QueryOptions: opts}
-	if err := dispatch.ReadFresh(ctx, b.dnsAccess(), endpoint.ServiceNodes, args, services); err != nil || len(services.ServiceNodes) == 0 {
+	if err := dispatch.ReadFresh(ctx, access, endpoint.ServiceNodes, args, services); err != nil || len(services.ServiceNodes) == 0 {
 		return "", "", err
 	}
 	return "", services.ServiceNodes[0].ServiceName, nil
@@ -165,6 +172,7 @@ func (b *builder) http() actor.Producer {
 		RaftStatus:     b.raftStatus(),
 		LocalView:      &b.local,
 		Events:         &b.events,
+		DNS:            &b.responder,
 		Facts:          b.facts(),
 		Settings:       cfg.Settings.HTTP,
 		Limits:         b.httpLimits(),

@@ -82,6 +82,7 @@ type query struct {
 	resolveExternal func(name string) []dns.RR
 
 	cnamePath []string // the names whose CNAMEs led to this query
+	trace     *trace   // nil unless the query is being explained
 }
 
 // hasState reports whether the view has the state of the datacenter.
@@ -96,8 +97,8 @@ type source interface {
 	hasNodeWithSuffix(q *query, name string) bool
 	// instances returns the instances of a service, healthy or not.
 	instances(q *query, l lookup) wire.CheckServiceNodes
-	// instancesOfAnyTag is like instances, but ignores l.tag. l.moreTags still apply.
-	instancesOfAnyTag(q *query, l lookup) wire.CheckServiceNodes
+	// instancesOfAnyTag is like instances, but ignores l.tag. l.moreTags still apply. ok is false if the request fails.
+	instancesOfAnyTag(q *query, l lookup) (all wire.CheckServiceNodes, ok bool)
 }
 
 // localCatalog is the source for our own datacenter: the view of the query.
@@ -107,11 +108,11 @@ type localCatalog struct{}
 // zone's name.
 func (z *zone) answer(q *query, labels []string) *response {
 	if isTransfer(q.qtype) {
-		return &response{rcode: dns.RcodeNotImplemented}
+		return &response{rcode: dns.RcodeNotImplemented, why: noTransfers}
 	}
 	if !q.hasState() && !q.asksServers {
 		q.deps.uncacheable = true
-		return &response{rcode: dns.RcodeServerFailure}
+		return serverFailure(noCatalog)
 	}
 	switch {
 	case q.qtype == dns.TypeSOA && len(labels) == 0:
@@ -181,7 +182,7 @@ func (z *zone) find(q *query, l lookup) *response {
 		return z.virtual(q, l)
 	}
 	if l.kind == kindInvalid || l.peer != "" && (l.kind == kindQuery || l.kind == kindIngress || l.kind == kindAPIGateway) {
-		return z.nxDomain(q)
+		return z.nxDomain(q, invalidName)
 	}
 	own := *q
 	q = &own
@@ -202,9 +203,9 @@ func (z *zone) find(q *query, l lookup) *response {
 	case kindService, kindConnect, kindIngress, kindAPIGateway:
 		return z.service(q, l)
 	case kindEmpty:
-		return z.noData(q)
+		return z.missing(q, true, invalidName)
 	default:
-		return z.nxDomain(q)
+		return z.nxDomain(q, invalidName)
 	}
 }
 
@@ -214,15 +215,15 @@ func (z *zone) find(q *query, l lookup) *response {
 // it changes.
 func (z *zone) useRemote(q *query, l lookup) *response {
 	if q.askRemote == nil {
-		return z.nxDomain(q)
+		return z.nxDomain(q, unknownDatacenter(l))
 	}
 	q.deps.uncacheable, q.deps.remote = true, true
 	answer, err := q.askRemote(l)
 	switch {
 	case errors.Is(err, wire.ErrNoDCPath):
-		return z.nxDomain(q)
+		return z.nxDomain(q, unknownDatacenter(l))
 	case err != nil:
-		return &response{rcode: dns.RcodeServerFailure}
+		return serverFailure(lookupFailed(l))
 	}
 	q.datacenter, q.source, q.wan = l.datacenter, answer, z.translateWAN
 	return nil
@@ -242,7 +243,7 @@ func (z *zone) useLeader(q *query, l lookup) *response {
 	}
 	switch {
 	case ask && q.askRemote == nil && l.peer != "":
-		return z.nxDomain(q)
+		return z.nxDomain(q, unknown(l))
 	case !ask || q.askRemote == nil:
 		return nil
 	}
@@ -253,14 +254,23 @@ func (z *zone) useLeader(q *query, l lookup) *response {
 	case err == nil:
 		q.source = leaderAnswer{answer}
 	case !q.tooOld || !q.set.neverTooOld || l.peer != "": // otherwise this server lags, and its own state is better than none
-		return &response{rcode: dns.RcodeServerFailure}
+		return serverFailure(lookupFailed(l))
 	}
 	return nil
 }
 
 // nxDomain answers that a name does not exist.
-func (z *zone) nxDomain(q *query) *response {
-	return &response{rcode: dns.RcodeNameError, ns: []dns.RR{z.soa(q)}}
+func (z *zone) nxDomain(q *query, why reason) *response {
+	return &response{rcode: dns.RcodeNameError, ns: []dns.RR{z.soa(q)}, why: why}
+}
+
+// missing answers for a name without records of any type. If longer names end in it, it still exists (RFC 8020).
+func (z *zone) missing(q *query, isSuffix bool, why reason) *response {
+	r := z.nxDomain(q, why)
+	if isSuffix {
+		r.rcode = dns.RcodeSuccess
+	}
+	return r
 }
 
 // noData answers that a name exists but has no records of the type.

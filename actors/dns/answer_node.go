@@ -22,11 +22,8 @@ func (z *zone) node(q *query, l lookup) *response {
 		return &response{} // as in Consul, even if the node does not exist
 	}
 	node := q.source.node(q, l.name)
-	switch {
-	case node == nil && q.source.hasNodeWithSuffix(q, l.name):
-		return z.noData(q) // the name exists because names below it do (RFC 8020)
-	case node == nil:
-		return z.nxDomain(q)
+	if node == nil {
+		return z.missing(q, q.source.hasNodeWithSuffix(q, l.name), unknown(l))
 	}
 	r := &response{}
 	if q.qtype != dns.TypeTXT {

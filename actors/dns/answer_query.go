@@ -10,6 +10,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/state/omitted"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/identity"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -19,7 +20,7 @@ import (
 // is not cached.
 func (z *zone) preparedQuery(q *query, l lookup) *response {
 	if q.executeQuery == nil {
-		return z.nxDomain(q)
+		return z.nxDomain(q, unknown(l))
 	}
 	q.deps.uncacheable, q.deps.remote = true, true
 	dc := l.datacenter
@@ -28,11 +29,16 @@ func (z *zone) preparedQuery(q *query, l lookup) *response {
 	}
 	found, err := q.executeQuery(l.name, dc)
 	switch {
-	case err != nil && isNotFound(err), err == nil && len(found.Nodes) == 0:
-		return forOneClient(z.noSuchQuery(q, l.name, dc))
+	case errors.Is(err, wire.ErrNoDCPath):
+		return z.noSuchQuery(q, l.name, dc, unknownDatacenter(l))
+	case errors.Is(err, endpoint.ErrQueryNotFound):
+		return z.noSuchQuery(q, l.name, dc, unknown(l))
 	case err != nil:
-		return &response{rcode: dns.RcodeServerFailure}
+		return serverFailure(lookupFailed(l))
+	case len(found.Nodes) == 0:
+		return z.noSuchQuery(q, l.name, dc, reason{messages.DNSEmptyQuery, "the prepared query finds no healthy instance"})
 	}
+	q.trace.begin(found.Nodes)
 	if found.Datacenter != "" && found.Datacenter != z.datacenter {
 		q.datacenter, q.wan = found.Datacenter, z.translateWAN
 	}
@@ -51,18 +57,13 @@ func (z *zone) preparedQuery(q *query, l lookup) *response {
 // noSuchQuery answers for a name that is not a prepared query, or whose query has no
 // result. The name may still exist as the end of a longer one: queries may have dots in
 // their names, and names of RFC 2782 end in _tcp.
-func (z *zone) noSuchQuery(q *query, name, dc string) *response {
-	if strings.HasPrefix(name, "_") {
-		return z.noData(q)
+func (z *zone) noSuchQuery(q *query, name, dc string, why reason) *response {
+	isSuffix := strings.HasPrefix(name, "_")
+	if !isSuffix && q.queryNames != nil {
+		all, err := q.queryNames(dc)
+		isSuffix = err != nil || slices.ContainsFunc(all, func(other string) bool { return hasLabelSuffix(other, name) }) // also if the names cannot be listed
 	}
-	if q.queryNames == nil {
-		return z.nxDomain(q)
-	}
-	all, err := q.queryNames(dc)
-	if err != nil || slices.ContainsFunc(all, func(other string) bool { return hasLabelSuffix(other, name) }) {
-		return z.noData(q) // also if the names cannot be listed
-	}
-	return z.nxDomain(q)
+	return forOneClient(z.missing(q, isSuffix, why))
 }
 
 // queryTTL returns the TTL of the query, or that of the service if the query has none.

@@ -7,6 +7,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/identity"
 )
 
@@ -29,7 +30,7 @@ func (z *zone) arpa(q *query, recurse bool) *response {
 	case isReverseSuffix(q.name):
 		return z.noData(q)
 	default:
-		return z.nxDomain(q)
+		return z.nxDomain(q, reason{messages.DNSUnknownAddress, "the catalog has no name for this address"})
 	}
 }
 
@@ -39,7 +40,7 @@ func (z *zone) reverse(q *query, addr netip.Addr) *response {
 	node, service, err := z.atAddress(q, addr)
 	if err != nil {
 		q.deps.uncacheable = true
-		return &response{rcode: dns.RcodeServerFailure}
+		return serverFailure(noCatalog)
 	}
 	name, ok, ttl := "", false, q.set.nodeTTL
 	if node != "" {

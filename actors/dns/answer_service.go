@@ -11,28 +11,30 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/state/omitted"
+	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
 // service answers with the healthy instances of a service.
 func (z *zone) service(q *query, l lookup) *response {
 	registered := q.source.instances(q, l)
-	instances := healthy(registered, q.set.OnlyPassing)
+	q.trace.begin(registered)
+	instances := q.trace.keep(healthy(registered, q.set.OnlyPassing), failingCheck)
+	anyHealthy := len(instances) > 0
 	if l.port != "" {
-		instances = atPort(instances, l.port)
+		instances = q.trace.keep(atPort(instances, l.port), because("it lacks the named port"))
 	}
 	instances = z.omitFailed(q, instances, omitted.Rule{OnlyPassing: q.set.OnlyPassing})
 	switch {
-	case len(instances) == 0 && z.isServiceSuffix(q, l):
-		return z.noData(q)
 	case len(instances) == 0:
-		return z.nxDomain(q)
+		return z.noInstances(q, l, registered, anyHealthy)
 	case l.srvOnly && q.qtype != dns.TypeSRV:
-		return z.noData(q)
+		return z.missing(q, true, onlySRV)
 	}
 	var weights []uint64
 	if q.set.LocalityAware && z.locality != nil && l.peer == "" { // a peer's zone names are unrelated to ours
 		instances, weights = closest(q, *z.locality, l.port, registered, instances)
+		q.trace.keep(instances, q.unusable("other instances are closer (locality_aware_lookup)"))
 	}
 	if weights == nil && q.isWeighted() {
 		weights = instanceWeights(q, instances)
@@ -49,7 +51,7 @@ func (z *zone) omitFailed(q *query, instances []*wire.CheckServiceNode, rule omi
 	if !slices.ContainsFunc(rest, func(inst *wire.CheckServiceNode) bool { return canAnswer(q, inst) }) {
 		return instances
 	}
-	return rest
+	return q.trace.keep(rest, because("its agent has failed, or reports a failing check, while there is no leader"))
 }
 
 // portIndex returns the index of a named port in the service's Ports, or -1. A port without a number does not count.
@@ -75,24 +77,29 @@ func atPort(instances []*wire.CheckServiceNode, name string) (found []*wire.Chec
 	return found
 }
 
-// isServiceSuffix reports whether a name without instances exists because it is the end
-// of longer service names. That is so for _tcp and _tag in names of RFC 2782, and for the
-// last labels of a tag with dots.
-func (z *zone) isServiceSuffix(q *query, l lookup) bool {
-	if strings.HasPrefix(l.name, "_") {
-		return true
+// noInstances answers a lookup that has left no instance. The name may still be the end of longer service names. That is so for _tcp
+// and _tag in names of RFC 2782, and for the last labels of a tag with dots.
+func (z *zone) noInstances(q *query, l lookup, registered wire.CheckServiceNodes, anyHealthy bool) *response {
+	isSuffix, mayLackTags := strings.HasPrefix(l.name, "_"), l.hasTags()
+	if !isSuffix && l.tag != "" {
+		all, ok := q.source.instancesOfAnyTag(q, l)
+		mayLackTags = !ok || len(all) > 0 || l.moreTags != ""
+		isSuffix = slices.ContainsFunc(healthy(all, q.set.OnlyPassing), func(inst *wire.CheckServiceNode) bool {
+			return slices.ContainsFunc(inst.Service.Tags, func(tag string) bool { return hasLabelSuffix(tag, l.tag) })
+		})
 	}
-	if l.tag == "" {
-		return false
+	switch {
+	case anyHealthy && l.hasTags():
+		return z.missing(q, isSuffix, reason{messages.DNSNoPort, "no healthy instance with " + l.tagWords() + " has the port " + shown(l.port)})
+	case anyHealthy:
+		return z.missing(q, isSuffix, reason{messages.DNSNoPort, "no healthy instance has the port " + shown(l.port)})
+	case len(registered) > 0:
+		return z.missing(q, isSuffix, unhealthy(l, registered))
+	case mayLackTags:
+		return z.missing(q, isSuffix, reason{messages.DNSNoTag, "no instance has " + l.tagWords()})
+	default:
+		return z.missing(q, isSuffix, unknown(l))
 	}
-	for _, inst := range healthy(q.source.instancesOfAnyTag(q, l), q.set.OnlyPassing) {
-		for _, tag := range inst.Service.Tags {
-			if hasLabelSuffix(tag, l.tag) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // hasLabelSuffix reports whether name ends in the labels of suffix, with more labels in
@@ -110,6 +117,9 @@ func (z *zone) records(q *query, instances []*wire.CheckServiceNode, weights []u
 		r = z.srv(q, instances, weights, ttl)
 	} else {
 		r = z.addresses(q, instances, weights, ttl)
+	}
+	if q.trace != nil {
+		q.traceAddresses(instances, r)
 	}
 	if len(r.answer) == 0 {
 		return z.noData(q)
@@ -138,9 +148,9 @@ func (localCatalog) instances(q *query, l lookup) wire.CheckServiceNodes {
 }
 
 // instancesOfAnyTag implements source.
-func (s localCatalog) instancesOfAnyTag(q *query, l lookup) wire.CheckServiceNodes {
+func (s localCatalog) instancesOfAnyTag(q *query, l lookup) (wire.CheckServiceNodes, bool) {
 	l.tag = ""
-	return s.instances(q, l)
+	return s.instances(q, l), true
 }
 
 // healthy returns the instances without a critical check. With onlyPassing, it also

@@ -21,7 +21,7 @@ func (z *zone) virtual(q *query, l lookup) *response {
 		q.deps.uncacheable, q.deps.remote = true, true
 		answer, err := q.askRemote(l)
 		if err != nil {
-			return &response{rcode: dns.RcodeServerFailure}
+			return serverFailure(lookupFailed(l))
 		}
 		address = answer.foundVirtual
 	} else if q.allows(acl.ServiceRead(l.name)) {
@@ -29,7 +29,7 @@ func (z *zone) virtual(q *query, l lookup) *response {
 	}
 	addr, ok := parseAddr(address)
 	if !ok {
-		return &response{withoutSOA: true} // as in Consul: no NXDOMAIN, and no time for which the answer is valid
+		return &response{withoutSOA: true, why: unknown(l)} // as in Consul: no NXDOMAIN, and no time for which the answer is valid
 	}
 	r := &response{}
 	if q.qtype == dns.TypeA || q.qtype == dns.TypeANY {

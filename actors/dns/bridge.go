@@ -168,8 +168,12 @@ func (s *server) serveDNS(w dns.ResponseWriter, req *dns.Msg, cache func(*dns.Ms
 	defer s.inFlight.Leave()
 	defer s.recoverPanic(w, req)
 	s.cfg.Served.Count()
-	m, cached := s.respond(req, w.RemoteAddr().Network() == "tcp", addressOf(w.RemoteAddr()), beforeWait)
+	client, network, began := addressOf(w.RemoteAddr()), w.RemoteAddr().Network(), time.Now()
+	m, cached := s.respond(req, network == "tcp", client, beforeWait)
 	s.write(w, req, m)
+	if s.logsQueries() {
+		s.logQuery(m, client, network, began)
+	}
 	if cached != nil && cache != nil {
 		cache(lowerCase(req), cached)
 	}
@@ -233,7 +237,7 @@ func (s *server) respond(req *dns.Msg, tcp bool, client netip.Addr, beforeWait f
 		}
 		return s.forward(req, lower, client, set, to), nil
 	default:
-		return errorReply(req, dns.RcodeRefused), nil
+		return addReason(errorReply(req, dns.RcodeRefused), whyRefused(req.Question[0].Qtype, set), clientBounds(req, set, to).size), nil
 	}
 	m := newReply(lower, set)
 	fillReply(m, r, clientBounds(lower, set, to), set, rand.IntN)
@@ -316,7 +320,12 @@ func (q *query) callBeforeWait(fn func()) {
 // answer creates the response to a query, and returns the metric that counts the query.
 // The response is nil if the query is for recursors. The metric is nil if there is none
 // for such queries.
-func (s *server) answer(q *query) (*response, *metric.Timer) {
+func (s *server) answer(q *query) (r *response, _ *metric.Timer) {
+	defer func() {
+		if r != nil && len(r.answer) == 0 && r.why.text == "" {
+			r.why = noRecords(q.qtype)
+		}
+	}()
 	if labels, domain, ok := s.zone.domains.find(q.name); ok {
 		q.domain = domain
 		if r := s.zone.fromName(q, labels); r != nil {
@@ -324,7 +333,7 @@ func (s *server) answer(q *query) (*response, *metric.Timer) {
 		}
 		if err := s.authorize(q); err != nil {
 			s.refusedToken(err)
-			return &response{rcode: dns.RcodeServerFailure}, &s.durations.domain
+			return serverFailure(noToken), &s.durations.domain
 		}
 		return s.zone.answer(q, labels), &s.durations.domain
 	}
@@ -334,7 +343,7 @@ func (s *server) answer(q *query) (*response, *metric.Timer) {
 		}
 		err := s.authorize(q)
 		if err != nil && len(q.set.Recursors) == 0 {
-			return &response{rcode: dns.RcodeServerFailure}, &s.durations.ptr
+			return serverFailure(noToken), &s.durations.ptr
 		}
 		return s.zone.arpa(q, len(q.set.Recursors) > 0), &s.durations.ptr
 	}
@@ -376,7 +385,7 @@ func (s *server) forward(req, lower *dns.Msg, client netip.Addr, set *settings, 
 		m := newReply(req, set)
 		m.Authoritative = false
 		m.Rcode = dns.RcodeServerFailure
-		return m
+		return addReason(m, noRecursor, clientBounds(req, set, to).size)
 	}
 	s.finishInside(answer, lower, client, set)
 	adaptRecursorReply(answer, req, clientBounds(req, set, to), set)

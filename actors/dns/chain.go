@@ -21,7 +21,7 @@ func (z *zone) followCNAME(q *query, target string, ttl uint32) []dns.RR {
 		return nil
 	}
 	next := *q
-	next.name, next.cnamePath = target, path
+	next.name, next.cnamePath, next.trace = target, path, nil
 	var records []dns.RR
 	if labels, domain, ok := z.domains.find(target); ok {
 		next.domain = domain

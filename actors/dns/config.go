@@ -71,12 +71,15 @@ type Config struct {
 	// only the end of a query's name gets the answer NOERROR instead of NXDOMAIN.
 	QueryNames func(ctx context.Context, dc string) ([]string, error)
 
+	// As returns the permissions of a token, and the servers' catalog as that token reads it. Required with Responder.
+	As func(token string) (acl.Rights, *RemoteCatalog)
+
 	// DNS has the settings until the first Reconfigure.
 	DNS messages.DNSConfig
 
 	Limits Limits
 
-	// Responder receives what answers messages that come by gRPC, while the actor listens. Optional.
+	// Responder receives the functions that answer and explain queries from gRPC and HTTP, while the actor listens. Optional.
 	Responder *messages.Published[messages.DNSResponder]
 
 	// Bound receives the addresses of the listener, in the order of Addrs, before the

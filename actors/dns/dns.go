@@ -18,6 +18,7 @@
 // answer.go and the files answer_*.go create the records from the lookup, the view and
 // the settings. locality.go and weights.go choose and order a service's instances. size.go
 // leaves out the records that do not fit. recurse.go forwards queries to recursors.
+// reason.go says why a response has no answers, and explain.go traces a query for an operator.
 //
 // A response stays valid until one of the catalog rows changes that it was made from. It
 // is cached for both protocols (response_cache.go). In addition, each goroutine that
@@ -140,7 +141,7 @@ func (a *dnsActor) listen(ctx actor.Context) {
 	a.server = newServer(a.cfg, a.log, &a.persistent.settings, mailbox.Self(ctx))
 	a.server.serve(sockets)
 	if a.cfg.Responder != nil {
-		a.cfg.Responder.Publish(&messages.DNSResponder{Answer: a.server.answerMessage})
+		a.cfg.Responder.Publish(&messages.DNSResponder{Answer: a.server.answerMessage, Explain: a.server.explain})
 	}
 	for _, at := range a.persistent.bound {
 		a.log.Info("listening", zap.Stringer("address", at), zap.Strings("networks", []string{"udp", "tcp"}))

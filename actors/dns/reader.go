@@ -194,5 +194,10 @@ func (r *reader) answer(raw []byte, client netip.Addr, now time.Time) (answer []
 	r.out = append(r.out[:0], packed...)
 	copy(r.out, raw[:idSize])
 	copy(r.out[headerSize:end], raw[headerSize:end])
+	if r.server.logsQueries() {
+		var m dns.Msg
+		_ = m.Unpack(r.out) // this agent has packed it
+		r.server.logQuery(&m, client, "udp", now)
+	}
 	return r.out
 }

@@ -51,12 +51,12 @@ func (a *remoteAnswer) instances(*query, lookup) wire.CheckServiceNodes { return
 func (a *remoteAnswer) hasNodeWithSuffix(*query, string) bool { return false }
 
 // instancesOfAnyTag implements source. It sends another request.
-func (a *remoteAnswer) instancesOfAnyTag(q *query, l lookup) wire.CheckServiceNodes {
+func (a *remoteAnswer) instancesOfAnyTag(q *query, l lookup) (wire.CheckServiceNodes, bool) {
 	l.tag, l.datacenter = "", q.datacenter
 	if answer, err := q.askRemote(l); err == nil {
-		return answer.foundInstances
+		return answer.foundInstances, true
 	}
-	return nil
+	return nil, false
 }
 
 // leaderAnswer is the answer of a server of our own datacenter. It is used when the view is
@@ -149,7 +149,7 @@ func (c *remoteClient) run(ctx context.Context, l lookup, set *settings, call *r
 	defer c.finish(l, call)
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.Limits.RemoteTimeout)
 	defer cancel()
-	call.answer, call.err = c.ask(ctx, l, set)
+	call.answer, call.err = c.cfg.Remote.ask(ctx, l, set)
 }
 
 // finish passes the result of a call to the queries that wait for it, and logs when a
@@ -199,9 +199,9 @@ func (c *remoteClient) noteSilence(datacenter string, silent bool) (changed bool
 	return silent != wasSilent && (!silent || !full)
 }
 
-func (c *remoteClient) ask(ctx context.Context, l lookup, set *settings) (*remoteAnswer, error) {
+func (c *RemoteCatalog) ask(ctx context.Context, l lookup, set *settings) (*remoteAnswer, error) {
 	if l.kind == kindEmpty { // a name without records, such as dc2.consul, exists if its datacenter does
-		known, err := c.cfg.Remote.Datacenters(ctx)
+		known, err := c.Datacenters(ctx)
 		if err == nil && !slices.Contains(known, l.datacenter) {
 			err = wire.ErrNoDCPath
 		}
@@ -211,18 +211,18 @@ func (c *remoteClient) ask(ctx context.Context, l lookup, set *settings) (*remot
 	if l.kind == kindReverse {
 		answer := &remoteAnswer{}
 		var err error
-		answer.foundName.node, answer.foundName.service, err = c.cfg.Remote.AtAddress(ctx, l.addr, opts)
+		answer.foundName.node, answer.foundName.service, err = c.AtAddress(ctx, l.addr, opts)
 		return answer, err
 	}
 	if l.kind == kindNode {
-		node, err := c.cfg.Remote.Node(ctx, &wire.NodeSpecificRequest{Datacenter: l.datacenter, Node: l.name, PeerName: l.peer, QueryOptions: opts})
+		node, err := c.Node(ctx, &wire.NodeSpecificRequest{Datacenter: l.datacenter, Node: l.name, PeerName: l.peer, QueryOptions: opts})
 		return &remoteAnswer{foundNode: node}, err
 	}
 	args := &wire.ServiceSpecificRequest{
 		Datacenter: l.datacenter, ServiceName: l.name, Connect: l.kind == kindConnect, Ingress: l.kind == kindIngress, PeerName: l.peer, QueryOptions: opts,
 	}
 	if l.kind == kindVirtual {
-		address, err := c.cfg.Remote.VirtualIP(ctx, args)
+		address, err := c.VirtualIP(ctx, args)
 		return &remoteAnswer{foundVirtual: address}, err
 	}
 	if l.hasTags() {
@@ -231,7 +231,7 @@ func (c *remoteClient) ask(ctx context.Context, l lookup, set *settings) (*remot
 	if l.kind == kindAPIGateway {
 		args.Ingress, args.ServiceKind = true, wire.ServiceKindAPIGateway
 	}
-	instances, err := c.cfg.Remote.Instances(ctx, args)
+	instances, err := c.Instances(ctx, args)
 	if l.kind == kindAPIGateway { // an older server returns ingress gateways instead
 		instances = slices.DeleteFunc(slices.Clone(instances), func(n wire.CheckServiceNode) bool { return n.Service.Kind != wire.ServiceKindAPIGateway })
 	}

@@ -119,6 +119,7 @@ func fillReply(m *dns.Msg, r *response, b bounds, set *settings, intn func(int) 
 	trimmed := r.selectFor(b, intn).fill(m, b.size)
 	enough := r.selectable && len(m.Answer) > 0 || hasAddress(m.Answer)
 	m.Truncated = trimmed && (set.EnableTruncate || !enough)
+	addReason(m, r.why, b.size)
 }
 
 // adaptRecursorReply applies our compression setting to the answer of a recursor, replaces

@@ -19,9 +19,14 @@ func (q *query) visible(all wire.CheckServiceNodes) wire.CheckServiceNodes {
 	}
 	var readable wire.CheckServiceNodes
 	for _, inst := range all {
-		if q.allows(acl.ServiceRead(inst.Service.Service)) && q.allows(acl.NodeRead(inst.Node.Node)) {
+		if service, node := instancePermissions(&inst); q.allows(service) && q.allows(node) {
 			readable = append(readable, inst)
 		}
 	}
 	return readable
+}
+
+// instancePermissions returns the permissions that a token needs to read an instance.
+func instancePermissions(inst *wire.CheckServiceNode) (service, node acl.Right) {
+	return acl.ServiceRead(inst.Service.Service), acl.NodeRead(inst.Node.Node)
 }

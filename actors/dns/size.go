@@ -32,7 +32,8 @@ type response struct {
 	meta    []dns.RR // metadata and other records that no answer refers to
 	weights []uint64 // with selectable: each answer's relative chance to come first; nil: equal chances
 
-	withoutSOA bool // the response has no SOA record, although it has no data
+	why        reason // set if answer is empty
+	withoutSOA bool   // the response has no SOA record, although it has no data
 
 	selectable bool // a client may get only some of the answers, in random order
 	limit      int  // with selectable: the maximum number of answers; 0: no limit

@@ -9,7 +9,7 @@ import (
 // heap.
 const (
 	memCachedResponse = 112 // including the conditions
-	memResponse       = 176
+	memResponse       = 208
 	memChannel        = 8 + 96  // a channel, which may only be kept in memory by this reference
 	memMapEntry       = 32 + 96 // an entry of a map, and the value that it refers to
 	memRecord         = 96      // an address record, and its entry in a slice
@@ -28,7 +28,7 @@ func (r *response) memorySize() int {
 	if r == nil {
 		return 0
 	}
-	n := memResponse + 8*cap(r.weights)
+	n := memResponse + 8*cap(r.weights) + len(r.why.text)
 	for _, all := range [][]dns.RR{r.answer, r.ns, r.extra, r.meta} {
 		n += recordsMemory(all)
 	}

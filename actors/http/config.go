@@ -81,6 +81,8 @@ type Config struct {
 
 	// Events has the newest user events. Required.
 	Events *messages.Published[messages.EventView]
+	// DNS explains DNS queries. Required for that.
+	DNS *messages.Published[messages.DNSResponder]
 
 	Facts  Facts
 	Limits Limits

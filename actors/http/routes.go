@@ -254,6 +254,7 @@ func routes(cfg Config) []route { //nolint:funlen // a table
 		at("/v1/agent/metrics", get(agentMetrics).needing(agentRead)),
 		at("/v1/agent/metrics/stream", longLived(get(agentMetricsStream)).needing(agentRead)),
 
+		at("/v1/agent/dns/explain", get(explainDNS).needing(fixedRight(acl.AnyToken))),
 		at("/v1/agent/proxies", get(agentProxies).needing(agentRead)),
 
 		at("/v1/agent/services", get(agentServices).needing(anyone)),

@@ -102,6 +102,8 @@ func queryParameters() map[string]parameter { //nolint:funlen // a table
 		"trace.all":               flag("Adds periodic messages, and those from an actor's own timers and goroutines."),
 		"showactor":               flag("Adds the field `actor` to each line of text."),
 		"logjson":                 flag("Streams each line as JSON."),
+		"dns.name":                text("The DNS name, such as web.service.consul."),
+		"dns.type":                text("The record type. The default is A."),
 		"metrics.format":          text("Returns the Prometheus text format.", "prometheus"),
 		"health.format":           text("Returns only the status, as plain text.", "text"),
 		"hash":                    text("Blocks until the service's `ContentHash` differs from this value."),

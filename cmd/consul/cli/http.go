@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -31,6 +32,7 @@ type HTTPCommand struct {
 	Base
 	HTTP *HTTPFlags
 
+	KeyIsPrefix    bool // the request changes all keys below a prefix, so a rule for one key would not allow it
 	sendsJoinToken bool // in place of an ACL token
 }
 
@@ -136,7 +138,7 @@ func (c *HTTPCommand) Failed(format string, args ...any) int {
 	for _, arg := range args {
 		var refused api.StatusError
 		if err, ok := arg.(error); ok && errors.As(err, &refused) {
-			advice := refusalAdvice(refused)
+			advice := refusalAdvice(refused, c.KeyIsPrefix)
 			if c.sendsJoinToken && refused.Code == http.StatusForbidden {
 				advice = "This is a join token, which is only for `consul agent -join-token-file`. Pass an ACL token, such as the one in management.token."
 			}
@@ -292,6 +294,17 @@ func (t *ChangingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	t.Change(r)
 	return t.Next.RoundTrip(r)
+}
+
+// WithParameters returns a transport that adds query parameters to the requests for one path.
+func WithParameters(next http.RoundTripper, path string, parameters url.Values) http.RoundTripper {
+	return &ChangingTransport{Next: next, Change: func(r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, path) {
+			query := r.URL.Query()
+			maps.Copy(query, parameters)
+			r.URL.RawQuery = query.Encode()
+		}
+	}}
 }
 
 // DialTimeout limits connecting to an agent, including the handshake. The requests that

@@ -1,4 +1,4 @@
-// Package catalog implements `consul catalog`, `services` and `maint`.
+// Package catalog implements `consul catalog`, `services`, `maint` and `troubleshoot dns`.
 package catalog
 
 import "github.com/actor-consul/consul/cmd/consul/cli"
@@ -16,4 +16,5 @@ var Commands = cli.Table{
 	"services exported-services": newExportedServicesCommand,
 	"services register":          newServicesRegisterCommand,
 	"services update":            newServicesUpdateCommand,
+	"troubleshoot dns":           newTroubleshootDNSCommand,
 }

@@ -2,7 +2,6 @@ package mesh
 
 import (
 	"cmp"
-	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -101,12 +100,9 @@ func (c *intentionCheckCommand) checkConnection(source, destination string) (dec
 		return decision, err
 	}
 	parameters := url.Values{"source": {source}, "destination": {destination}, "source-type": {string(api.IntentionSourceConsul)}, "default-policy": {""}}
-	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: &cli.NoticingTransport{Next: cfg.HttpClient.Transport, UI: c.UI}, Change: func(r *http.Request) {
-		query := r.URL.Query()
-		maps.Copy(query, parameters)
-		r.URL.RawQuery = query.Encode()
-	}}
-	_, err = agent.Raw().Query("/v1/connect/intentions/check", &decision, c.Query())
+	const path = "/v1/connect/intentions/check"
+	cfg.HttpClient.Transport = cli.WithParameters(&cli.NoticingTransport{Next: cfg.HttpClient.Transport, UI: c.UI}, path, parameters)
+	_, err = agent.Raw().Query(path, &decision, c.Query())
 	return decision, err
 }
 

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -40,13 +38,7 @@ func newTrafficClient(flags *cli.HTTPFlags, parameters url.Values) (*trafficClie
 		return nil, err
 	}
 	c := &trafficClient{Client: agent, next: cfg.HttpClient.Transport}
-	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: c, Change: func(r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, trafficPath) {
-			query := r.URL.Query()
-			maps.Copy(query, parameters)
-			r.URL.RawQuery = query.Encode()
-		}
-	}}
+	cfg.HttpClient.Transport = cli.WithParameters(c, trafficPath, parameters)
 	return c, nil
 }
 

@@ -21,10 +21,10 @@ import (
 func newTroubleshootCommand(ui cli.UI) cli.Command {
 	return cli.NewGroup(ui, cli.Usage{
 		Name:    "troubleshoot",
-		Summary: "Troubleshoot service mesh and network problems",
+		Summary: "Troubleshoot DNS, service mesh and network problems",
 		About: `
-Diagnoses why a service is unreachable through the mesh, and checks which of a
-server's ports are reachable from this machine.`,
+Diagnoses why a service is missing from DNS or unreachable through the mesh, and
+checks which of a server's ports are reachable from this machine.`,
 		Example: `
 $ consul troubleshoot proxy -upstream-envoy-id=db
 

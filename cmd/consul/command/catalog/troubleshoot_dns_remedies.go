@@ -1,0 +1,131 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"github.com/actor-consul/consul/actors/lib/util/nearest"
+	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages"
+)
+
+const (
+	maxRules       = 5               // that a remedy lists
+	suggestTimeout = 3 * time.Second // for all requests that look for a similar name
+)
+
+// remedyByCause holds the remedy for a name without records, if no similar name exists. DOMAIN stands for the agent's domain.
+var remedyByCause = map[messages.DNSCause]string{
+	messages.DNSInvalidName:       "Use a name such as SERVICE.service.DOMAIN, TAG.SERVICE.service.DOMAIN or NODE.node.DOMAIN.",
+	messages.DNSOutsideDomain:     "A service's name is SERVICE.service.DOMAIN. Names in other domains need the setting recursors.",
+	messages.DNSUnavailable:       "Run `consul status` for the cause and the remedy.",
+	messages.DNSUnknownDatacenter: "A service's name is SERVICE.service.DOMAIN. `consul catalog datacenters` lists the datacenters that can precede the domain.",
+	messages.DNSUnknownService:    "Register the service, or start its agent. `consul catalog services` lists the services that your token can read.",
+	messages.DNSUnknownNode:       "Start the node's agent. `consul catalog nodes` lists the nodes that your token can read.",
+	messages.DNSUnknownAddress:    "`consul catalog nodes` lists the addresses of the nodes.",
+	messages.DNSUnknownQuery:      "Create the query. GET /v1/query lists the prepared queries.",
+	messages.DNSEmptyQuery:        "Run this command for the query's service, and compare its instances with the query's conditions.",
+	messages.DNSNotInMesh:         "Register a sidecar proxy for the service, or add it to the gateway's config entry.",
+	messages.DNSNoTag:             "Query a tag that an instance has, or add the tag to the service's registration.",
+	messages.DNSNoPort:            "Query a port that an instance has, or add it to Ports in the service's registration.",
+	messages.DNSUnhealthy:         "Fix the failing checks, or end the maintenance with `consul maint -disable`.",
+	messages.DNSNoRecords:         "Query another record type, with -type.",
+}
+
+// dnsRemedies returns what to do about missing instances.
+func dnsRemedies(catalog *api.Catalog, e *messages.DNSExplanation) []string {
+	remedies := []string{}
+	if !e.Listening {
+		remedies = append(remedies, "This agent has no DNS port. Set ports.dns, and restart it.")
+	}
+	hidden := e.HiddenThere || len(e.Lacks) > 0
+	switch {
+	case hidden && e.Anonymous:
+		remedies = append(remedies, "DNS uses the anonymous token. Create a token with `consul acl token create -templated-policy=builtin/dns`, "+
+			"and set it as acl.tokens.dns on every agent.")
+	case len(e.Lacks) > 0:
+		var rules []string
+		for _, p := range e.Lacks[:min(len(e.Lacks), maxRules)] {
+			rules = append(rules, cli.RuleFor(p.Resource, "read", p.Name))
+		}
+		if len(e.Lacks) > maxRules {
+			rules = append(rules, fmt.Sprintf("and %d more", len(e.Lacks)-maxRules))
+		}
+		remedies = append(remedies, "The agent's DNS token (acl.tokens.dns) needs these rules, and no rule that denies them: "+strings.Join(rules, " "))
+	case hidden:
+		remedies = append(remedies, "The agent's DNS token (acl.tokens.dns) must be a global token that can read the service and its nodes there. "+
+			"For a peer, it must read all services and nodes.")
+	}
+	onlyHidden := hidden && (len(e.Instances) > 0 || e.Lookup.Kind != "service") && e.Cause != messages.DNSUnhealthy
+	if e.Cause != "" && !onlyHidden {
+		ctx, cancel := context.WithTimeout(context.Background(), suggestTimeout)
+		defer cancel()
+		general := strings.ReplaceAll(remedyByCause[e.Cause], "DOMAIN", strings.TrimSuffix(e.Domain, "."))
+		remedies = append(remedies, cmp.Or(suggest(ctx, catalog, e), general))
+	}
+	return remedies
+}
+
+// suggest looks for the name that the user may have meant. It ignores errors, because the general remedy still applies.
+func suggest(ctx context.Context, catalog *api.Catalog, e *messages.DNSExplanation) string {
+	l := e.Lookup
+	in := func(datacenter string) *api.QueryOptions {
+		return (&api.QueryOptions{Datacenter: datacenter, Peer: l.Peer, AllowStale: true}).WithContext(ctx)
+	}
+	servicesIn := func(datacenter string) []string {
+		services, _, _ := catalog.Services(in(datacenter))
+		return slices.Sorted(maps.Keys(services))
+	}
+	var names []string
+	switch e.Cause {
+	case messages.DNSUnknownDatacenter:
+		names, _ = catalog.Datacenters()
+		return didYouMean("datacenter", l.Datacenter, names)
+	case messages.DNSUnknownNode:
+		nodes, _, _ := catalog.Nodes(in(l.Datacenter))
+		for _, n := range nodes {
+			names = append(names, n.Node)
+		}
+		return didYouMean("node", l.Name, names)
+	case messages.DNSUnknownService, messages.DNSNoTag:
+	default:
+		return ""
+	}
+	names = servicesIn(l.Datacenter)
+	if len(l.Tags) > 0 {
+		whole := l.Tags[0] + "." + l.Name
+		for _, name := range names {
+			if lower := strings.ToLower(name); strings.Contains(name, ".") && (whole == lower || strings.HasSuffix(whole, "."+lower)) {
+				return "The service " + name + " has a dot in its name, so DNS reads a part of it as a tag. Register it under a name without dots."
+			}
+		}
+	}
+	if len(e.Instances) > 0 {
+		var tags []string
+		for _, inst := range e.Instances {
+			tags = append(tags, inst.Tags...)
+		}
+		return didYouMean("tag", strings.Join(l.Tags, "."), tags)
+	}
+	datacenters, _ := catalog.Datacenters()
+	for _, datacenter := range datacenters {
+		if l.Peer == "" && slices.ContainsFunc(servicesIn(datacenter), func(name string) bool { return strings.EqualFold(name, l.Name) }) {
+			return fmt.Sprintf("The service is in %s. Query %s.service.%[1]s.%[3]s", datacenter, l.Name, e.Domain)
+		}
+	}
+	return didYouMean("service", l.Name, names)
+}
+
+func didYouMean(what, name string, known []string) string {
+	if similar := nearest.Word(name, known); similar != "" && !strings.EqualFold(similar, name) {
+		return "Did you mean the " + what + " " + similar + "?"
+	}
+	return ""
+}
