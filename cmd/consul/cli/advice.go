@@ -18,10 +18,11 @@ import (
 )
 
 // missingRight matches the text of an agent about a right that the token of a request lacks.
-var missingRight = lazyregexp.New(`lacks permission '(\w+):(\w+)'(?: on "(.*?)")?`)
+var missingRight = lazyregexp.New(`lacks permission '(\w+):(\w+)'(?: on "(.*?)"| on (all) names)?`)
 
-// refusalAdvice returns what to do about a refused request, or "" if the error of the agent says all.
-func refusalAdvice(refused api.StatusError) string {
+// refusalAdvice returns what to do about a refused request, or "" if the error of the agent says all. The error does not say
+// whether a key is a prefix, so the caller passes that.
+func refusalAdvice(refused api.StatusError, keyIsPrefix bool) string {
 	const giveToken = "Pass another token with -token, -token-file or " + api.HTTPTokenEnvName + "."
 	text := refused.Body
 	right := missingRight().FindStringSubmatch(text)
@@ -42,10 +43,13 @@ func refusalAdvice(refused api.StatusError) string {
 		return "The agent cannot reach a server to resolve the token. Run `consul status` for the reason."
 	case strings.Contains(text, "Cannot reach the "):
 		return "Run `consul status` for the cause and the remedy."
-	case right != nil:
-		return fmt.Sprintf("The token needs a policy with this rule: %s. %s", RuleFor(right[1], right[2], right[3]), giveToken)
-	default:
+	case right == nil:
 		return ""
+	case right[4] != "", keyIsPrefix && right[1] == "key":
+		rule := RuleFor(right[1], right[2]+"-prefix", right[3])
+		return fmt.Sprintf("The token needs a policy with this rule, and no narrower rule that allows less: %s. %s", rule, giveToken)
+	default:
+		return fmt.Sprintf("The token needs a policy with this rule: %s. %s", RuleFor(right[1], right[2], right[3]), giveToken)
 	}
 }
 
@@ -54,13 +58,21 @@ var plainResources = []string{"acl", "keyring", "mesh", "operator", "peering"}
 
 // RuleFor returns the rule that gives a right.
 func RuleFor(resource, access, name string) string {
+	access, isPrefix := strings.CutSuffix(strings.ToLower(access), "-prefix")
+	isIntention, suffix := strings.HasPrefix(resource, "intention"), ""
+	if isIntention && name == "*" {
+		isPrefix, name = true, ""
+	}
+	if isPrefix || access == "list" {
+		suffix = "_prefix"
+	}
 	switch {
 	case slices.Contains(plainResources, resource):
 		return fmt.Sprintf("%s = %q", resource, access)
-	case strings.HasPrefix(resource, "intention"):
-		return fmt.Sprintf("service %q { policy = \"read\", intentions = %q }", name, access)
+	case isIntention:
+		return fmt.Sprintf("service%s %q { policy = \"read\", intentions = %q }", suffix, name, access)
 	default:
-		return fmt.Sprintf("%s %q { policy = %q }", resource, name, access)
+		return fmt.Sprintf("%s%s %q { policy = %q }", resource, suffix, name, access)
 	}
 }
 

@@ -58,6 +58,7 @@ func (c *kvDeleteCommand) Run(args []string) int {
 		return 1
 	}
 	if c.recurse || c.all {
+		c.KeyIsPrefix = true
 		if _, err := agent.KV().DeleteTree(key, nil); err != nil {
 			return c.Failed("Error! Did not delete prefix %s: %s", key, c.HTTP.Explain(err))
 		}
