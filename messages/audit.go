@@ -18,6 +18,19 @@ type RecordRequest struct {
 	UserAgent string
 	Host      string // as the client calls this agent
 	Status    int    // 0: the client did not wait for the answer
+
+	Objects []AuditObject // named by the body
+	Omitted int           // the number of further objects
+}
+
+// AuditObject identifies an object in the audit log. It never holds the object's value. Only Type is always set.
+type AuditObject struct {
+	Type       string // such as "key", "service", or a config entry's kind
+	Verb       string // of an operation in a transaction
+	Name, ID   string
+	Node       string
+	Source     string // of an intention, whose Name is its destination
+	Datacenter string // if the body selects it
 }
 
 // RecordRequests requests the lines of several HTTP requests in one write.

@@ -119,12 +119,16 @@ func (c aclChange[A, R]) handle(r *request) (*answer, error) {
 	if err := c.args(r, args); err != nil {
 		return nil, err
 	}
+	r.auditACL(args)
 	if c.check != nil {
 		if err := c.check(r, args); err != nil {
 			return nil, err
 		}
 	}
 	err := r.invokeACL(c.method, any(args).(wire.Request), reply)
+	if err == nil {
+		r.auditACL(reply)
+	}
 	switch {
 	case c.object != "" && errors.Is(err, endpoint.ErrNoSuchObject):
 		return nil, newError(http.StatusNotFound, fmt.Sprintf("Cannot find %s to delete", c.object))

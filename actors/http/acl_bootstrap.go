@@ -37,6 +37,7 @@ func aclBootstrap(r *request) (*answer, error) {
 	case err != nil:
 		return nil, err
 	}
+	r.auditCreated("token", token.AccessorID)
 	return jsonAnswer(bootstrapResponse{token.SecretID, token}), nil
 }
 

@@ -87,9 +87,10 @@ func (a *auditor) record(r *request) {
 		return
 	}
 	a.identify(r) // for a request that was rejected before it got a slot
+	objects, size, omitted := r.recordedObjects()
 	line := messages.RecordRequest{
 		Received: r.start, Accessor: r.accessor, Method: r.Method, URL: r.loggable(), From: r.RemoteAddr,
-		UserAgent: r.header("User-Agent"), Host: r.Host, Status: r.out.status,
+		UserAgent: r.header("User-Agent"), Host: r.Host, Status: r.out.status, Objects: objects, Omitted: omitted,
 	}
 	a.mu.Lock()
 	if a.collecting == nil {
@@ -99,7 +100,7 @@ func (a *auditor) record(r *request) {
 	}
 	b := a.collecting
 	b.requests = append(b.requests, line)
-	b.bytes += auditLineOverhead + len(line.Method) + len(line.URL) + len(line.UserAgent) + len(line.Host)
+	b.bytes += auditLineOverhead + len(line.Method) + len(line.URL) + len(line.UserAgent) + len(line.Host) + size
 	full := b.bytes >= fullAuditBatch
 	a.mu.Unlock()
 	if full {

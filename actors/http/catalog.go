@@ -65,6 +65,7 @@ var (
 			if err := r.decodeRegistration(args); err != nil {
 				return err
 			}
+			r.auditCatalog(args)
 			if err := prepareCatalogChecks(append(wire.HealthChecks{args.Check}, args.Checks...)...); err != nil {
 				return err
 			}
@@ -85,6 +86,7 @@ var (
 			if err := r.decode(args); err != nil {
 				return err
 			}
+			r.auditDeregistration(args)
 			args.Datacenter = cmp.Or(strings.ToLower(args.Datacenter), r.api.cfg.Facts.Datacenter)
 			return nil
 		},

@@ -12,6 +12,8 @@ type command[A, R any] struct {
 	args func(*request, *A) error
 	// show makes the answer from the arguments and the reply.
 	show func(*A, *R) *answer
+	// created returns the type and ID of a new object, for the audit log. Optional.
+	created func(*R) (kind, id string)
 }
 
 // handle executes the write. It is a handler.
@@ -25,6 +27,9 @@ func (c command[A, R]) handle(r *request) (*answer, error) {
 	}
 	if err := dispatch.Write(r.Context(), r.access(), c.write, args, reply); err != nil {
 		return nil, err
+	}
+	if c.created != nil {
+		r.auditCreated(c.created(reply))
 	}
 	return c.show(args, reply), nil
 }

@@ -44,6 +44,7 @@ var (
 			case err != nil:
 				return newError(http.StatusBadRequest, "Request decoding failed: "+err.Error())
 			}
+			r.audit(audited{Type: args.Entry.GetKind(), Name: args.Entry.GetName()})
 			r.warnOf(args.Entry.GetKind(), args.Entry.GetName(), ignored.Find(args.Entry.GetKind(), args.Entry))
 			args.Op = wire.ConfigEntryUpsert
 			return r.configWriteArgs(args, wire.ConfigEntryUpsertCAS)

@@ -40,6 +40,7 @@ var coordinateUpdate = operation[wire.CoordinateUpdateRequest, struct{}]{
 		if err := r.decode(args); err != nil {
 			return err
 		}
+		r.audit(audited{Type: "node", Name: args.Node})
 		args.Datacenter = r.datacenter()
 		return nil
 	},

@@ -18,7 +18,10 @@ var (
 			return jsonAnswer(orEmpty(*tokens)), nil
 		})
 
-	joinTokenCreate = credentialsRoute(operations.JoinTokenCreate, joinTokenArgs, replyAsJSON)
+	joinTokenCreate = credentialsRoute(operations.JoinTokenCreate, joinTokenArgs, func(r *request, token *credentialrpc.JoinToken) (*answer, error) {
+		r.auditCreated("join-token", token.ID)
+		return jsonAnswer(token), nil
+	})
 
 	joinTokenRevoke = credentialsRoute(operations.JoinTokenRevoke, func(r *request, args *credentialrpc.RevokeTokenRequest) error {
 		if args.Datacenter, args.ID = r.datacenter(), r.pathSuffix; !credentialrpc.IsTokenID(args.ID) {

@@ -128,6 +128,7 @@ func intentionCreate(r *request) (*answer, error) {
 		return nil, newError(http.StatusBadRequest, "ID must be empty when creating a new intention")
 	}
 	id, err := r.applyIntention(wire.IntentionCreate, i)
+	r.auditCreated("intention", id)
 	return jsonAnswer(idResponse{id}), err
 }
 
@@ -209,6 +210,7 @@ func (r *request) intention() (*wire.Intention, error) {
 	if err := r.decode(i); err != nil {
 		return nil, err
 	}
+	r.audit(audited{Type: "intention", Name: i.DestinationName, Source: i.SourceName})
 	if i.SourcePeer != "" { // it could have no ID
 		return nil, newError(http.StatusBadRequest, wire.ErrIntentionPeer.Error())
 	}

@@ -1,6 +1,7 @@
 package http
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -79,6 +80,7 @@ func agentCheckRegister(r *request) (*answer, error) {
 	if err := r.decodeRegistration(&d); err != nil {
 		return nil, err
 	}
+	r.audit(audited{Type: "check", ID: cmp.Or(d.CheckID, d.Name)})
 	d.Token = r.token()
 	msg, err := definition.Check(&d)
 	if err != nil {

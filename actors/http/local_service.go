@@ -151,6 +151,7 @@ func agentRegister(r *request) (*answer, error) {
 	if err := r.decodeRegistration(&d); err != nil {
 		return nil, err
 	}
+	r.audit(audited{Type: "service", Name: d.Name, ID: cmp.Or(d.ID, d.Name)})
 	d.Token = r.token()
 	msg, err := definition.Service(&d)
 	if err != nil {
@@ -182,6 +183,7 @@ func agentRegister(r *request) (*answer, error) {
 	if err := r.mayOverrideEnvoy(msg); err != nil {
 		return nil, err
 	}
+	r.auditParts(msg)
 	r.warnOfService(msg)
 	msg.ReplaceChecks, msg.Authorizer = r.flag("replace-existing-checks"), r.localAuthorizer()
 	msg.ReplaceEmbeddedChecks = r.flag("replace-embedded-checks")

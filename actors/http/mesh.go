@@ -66,6 +66,7 @@ func assignVirtualIP(r *request) (*answer, error) {
 	if err := r.decode(&given); err != nil {
 		return nil, err
 	}
+	r.audit(audited{Type: "service", Name: given.Service})
 	args, reply := &wire.ManualVirtualIPsRequest{Service: given.Service, ManualVIPs: given.ManualVIPs}, new(wire.ManualVirtualIPsResponse)
 	args.Datacenter = r.datacenter()
 	if err := r.access().Invoke(r.Context(), &endpoint.AssignManualVIPs, args, reply); err != nil {

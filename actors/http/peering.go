@@ -88,6 +88,7 @@ func (r *request) peeringBody(doing string) (*wire.PeeringRequest, error) {
 	if err := r.decodeWithPrefix("Body decoding failed", &body); err != nil {
 		return nil, err
 	}
+	r.audit(audited{Type: "peering", Name: body.PeerName})
 	switch {
 	case body.PeerName == "":
 		return nil, newError(http.StatusBadRequest, "PeerName is required in the payload when "+doing+".")

@@ -38,7 +38,7 @@ var (
 	}.handle
 
 	queryCreate = command[wire.PreparedQueryRequest, string]{
-		write: endpoint.PreparedQueryApply, args: createQueryArgs,
+		write: endpoint.PreparedQueryApply, args: createQueryArgs, created: func(id *string) (string, string) { return "query", *id },
 		show: func(_ *wire.PreparedQueryRequest, id *string) *answer { return jsonAnswer(idResponse{*id}) },
 	}.handle
 
@@ -93,7 +93,9 @@ func queryWrite(write handler) handler {
 
 func createQueryArgs(r *request, args *wire.PreparedQueryRequest) error {
 	args.Datacenter, args.Op, args.Query = r.datacenter(), wire.PreparedQueryCreate, new(wire.PreparedQuery)
-	return r.decode(args.Query)
+	err := r.decode(args.Query)
+	r.audit(audited{Type: "query", Name: args.Query.Name})
+	return err
 }
 
 func updateQueryArgs(r *request, args *wire.PreparedQueryRequest) error {

@@ -40,6 +40,7 @@ type request struct {
 	newToken      string         // the secret, if identify has left the owner to identifyLate
 	share         *fair.Request  // set by beginShare
 	warnings      []fieldWarning // about the body; see withWarnings
+	objects       []audited      // for the audit log; see audit
 
 	tokenChecked, tokenDeleted bool // set by confirmed
 }

@@ -64,7 +64,7 @@ var (
 	}.handle
 
 	sessionCreate = command[wire.SessionRequest, string]{
-		write: endpoint.SessionApply, args: createSessionArgs,
+		write: endpoint.SessionApply, args: createSessionArgs, created: func(id *string) (string, string) { return "session", *id },
 		show: func(_ *wire.SessionRequest, id *string) *answer { return jsonAnswer(idResponse{*id}) },
 	}.handle
 
@@ -109,6 +109,7 @@ func createSessionArgs(r *request, args *wire.SessionRequest) error {
 			return err
 		}
 	}
+	r.audit(audited{Type: "session", Name: args.Session.Name, Node: args.Session.Node})
 	mergeSessionChecks(&args.Session)
 	// The node of this agent does not exist there. Consul also refuses a session that names another node, and with it `consul exec`.
 	if args.Datacenter != own.Datacenter && !own.Server && args.Session.Node == own.NodeName {

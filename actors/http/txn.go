@@ -78,6 +78,7 @@ func txn(r *request) (*answer, error) {
 			return nil, newError(http.StatusBadRequest, fmt.Sprintf("transaction operation %d must have one of KV, Node, Service or Check", i))
 		}
 		ops[i] = op
+		r.auditOperation(op)
 	}
 	if err := r.refuseUnknownInTxn(prefix, ops, unknownfield.Find(r.body, reflect.TypeOf(body))); err != nil {
 		return nil, err

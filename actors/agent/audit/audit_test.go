@@ -27,6 +27,17 @@ func TestLine(t *testing.T) {
 	}
 }
 
+func TestLineWithObjects(t *testing.T) {
+	line := appendLines(nil, []messages.RecordRequest{{Omitted: 3, Objects: []messages.AuditObject{
+		{Type: "key", Verb: "set", Name: "a\n\"b"}, {Type: "t", Name: "n", ID: "i", Node: "o", Source: "s", Datacenter: "d"},
+	}}}, time.Time{})
+	want := `"host":"","objects":[{"type":"key","verb":"set","name":"a\n\"b"},` +
+		`{"type":"t","name":"n","id":"i","node":"o","source":"s","datacenter":"d"}],"objects_omitted":3},"response"`
+	if !json.Valid(line) || !bytes.Contains(line, []byte(want)) {
+		t.Errorf("\n%s\nwant\n%s", line, want)
+	}
+}
+
 // FuzzField compares appendField with encoding/json.
 func FuzzField(f *testing.F) {
 	for c := range 256 {

@@ -24,9 +24,32 @@ func appendLines(b []byte, requests []messages.RecordRequest, now time.Time) []b
 		b = appendField(b, `,"remote_addr":`, r.From)
 		b = appendField(b, `,"user_agent":`, r.UserAgent)
 		b = appendField(b, `,"host":`, r.Host)
+		b = appendObjects(b, r)
 		b = append(b, `},"response":{"status":"`...)
 		b = strconv.AppendInt(b, int64(r.Status), 10)
 		b = append(b, `"},"stage":"OperationComplete"}}`+"\n"...)
+	}
+	return b
+}
+
+// appendObjects appends the fields about a request's objects, which Consul Enterprise does not have.
+func appendObjects(b []byte, r *messages.RecordRequest) []byte {
+	prefix := `,"objects":[{"type":`
+	for _, o := range r.Objects {
+		b, prefix = appendField(b, prefix, o.Type), `},{"type":`
+		for _, f := range [...]struct{ prefix, value string }{
+			{`,"verb":`, o.Verb}, {`,"name":`, o.Name}, {`,"id":`, o.ID}, {`,"node":`, o.Node}, {`,"source":`, o.Source}, {`,"datacenter":`, o.Datacenter},
+		} {
+			if f.value != "" {
+				b = appendField(b, f.prefix, f.value)
+			}
+		}
+	}
+	if len(r.Objects) > 0 {
+		b = append(b, "}]"...)
+	}
+	if r.Omitted > 0 {
+		b = strconv.AppendInt(append(b, `,"objects_omitted":`...), int64(r.Omitted), 10)
 	}
 	return b
 }
