@@ -65,6 +65,7 @@ var commandArguments = map[string][]string{
 	"intention match":              {"victim"},
 	"keyring":                      {"-list"},
 	"kv get":                       {"victim/key", "-keys", "-recurse"},
+	"kv history":                   {"victim/key"},
 	"operator feature get":         {"localized-dns"},
 	"peering exported-services":    {"-name=victim-peer"},
 	"peering read":                 {"-name=victim-peer"},

@@ -5,10 +5,11 @@ import "github.com/actor-consul/consul/cmd/consul/cli"
 
 // Commands lists the commands of this package.
 var Commands = cli.Table{
-	"kv":        newKVCommand,
-	"kv delete": newKVDeleteCommand,
-	"kv export": newKVExportCommand,
-	"kv get":    newKVGetCommand,
-	"kv import": newKVImportCommand,
-	"kv put":    newKVPutCommand,
+	"kv":         newKVCommand,
+	"kv delete":  newKVDeleteCommand,
+	"kv export":  newKVExportCommand,
+	"kv get":     newKVGetCommand,
+	"kv history": newKVHistoryCommand,
+	"kv import":  newKVImportCommand,
+	"kv put":     newKVPutCommand,
 }
