@@ -146,3 +146,19 @@ func fill(v reflect.Value, depth int) {
 		v.SetFloat(1)
 	}
 }
+
+// The agent must never read a file that a client names, and must not register with a different token instead.
+func TestTokenFileIsRejected(t *testing.T) {
+	a := newTestAgent(t).api(t)
+	for body, path := range map[string]string{
+		`{"Name":"a","TokenFile":"/t"}`:                                          "agent/service",
+		`{"Name":"a","Check":{"TTL":"1m","token_file":"/t"}}`:                    "agent/service",
+		`{"Name":"a","Port":1,"Connect":{"SidecarService":{"token_file":"/t"}}}`: "agent/service",
+		`{"Name":"a","TTL":"1m","token_file":"/t"}`:                              "agent/check",
+		`{"Node":"n","Address":"a","Service":{"Service":"a","TokenFile":"/t"}}`:  "catalog",
+	} {
+		if got := statusAndBody(call(a, "PUT", "/v1/"+path+"/register", body)); !strings.HasPrefix(got, "400") || !strings.Contains(got, "X-Consul-Token") {
+			t.Errorf("%s: %s", body, got)
+		}
+	}
+}

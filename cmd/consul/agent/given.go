@@ -147,7 +147,11 @@ func (g *given) introToken() (string, error) {
 	if a.IntroToken != "" {
 		return a.IntroToken.Reveal(), nil
 	}
-	token, err := textfile.ReadToken(a.IntroTokenFile)
+	path, err := config.CredentialPath(a.IntroTokenFile, os.Getenv)
+	if err != nil {
+		return "", fmt.Errorf("cannot read auto_config.intro_token_file: %w", err)
+	}
+	token, err := textfile.ReadToken(path)
 	if err != nil {
 		return "", fmt.Errorf("cannot read auto_config.intro_token_file: %w", err)
 	}

@@ -15,7 +15,7 @@ func TestNoPartOfServiceFileIsDropped(t *testing.T) {
 		web + `connect { sidecar_service { cheks = [{ ttl = "1s" }] } } }`: "cheks",
 		web + `connect { sidecar_service { proxy { upstreams { destination_name = "db" destination_namespace = "default" local_bind_port = 1 } } } } }`: "ok",
 	} {
-		services, checks, _, err := LoadServices([]string{write(t, map[string]string{"a.hcl": text})})
+		services, checks, _, err := LoadServices([]string{write(t, map[string]string{"a.hcl": text})}, ThisHost())
 		if err == nil {
 			err = AttachChecks(services, checks)
 		}

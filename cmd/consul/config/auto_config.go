@@ -81,6 +81,8 @@ func (r *resolver) autoConfig() {
 	r.certificateAddresses("auto_config.ip_sans", a.Addresses)
 	if token := r.host.Getenv(introTokenVariable); token != "" {
 		a.IntroToken = secret.Text(token)
+	} else if a.Enabled {
+		r.rejectVariable("auto_config.intro_token", a.IntroToken.Reveal())
 	}
 	if a.Enabled && !r.Secure { // see rejectWeakening
 		for _, c := range []struct {

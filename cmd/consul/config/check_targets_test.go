@@ -17,7 +17,7 @@ func TestCheckHasOneTarget(t *testing.T) {
 		`tcp = "a:1", timeout = "1s", timeout = "2s"`: false,
 	} {
 		text := `service { name = "web", check { interval = "5s", ` + keys + ` } }`
-		_, _, problems := decode("a.hcl", formatHCL, []byte(text))
+		_, _, problems := decode(AnyHost(), "a.hcl", formatHCL, []byte(text))
 		if got := fmt.Sprint(problems); rejected != (len(problems) > 0) || rejected && !strings.Contains(got, "define one check for each") {
 			t.Errorf("%s: the problems are %s", keys, got)
 		}

@@ -49,6 +49,7 @@ func (s settings) merge(newer settings) {
 // decoder decodes a source into settings. It continues after a mistake, so that all mistakes are reported together.
 type decoder struct {
 	source   string
+	host     Host // for the files with secrets
 	problems Problems
 	warnings []Warning
 	more     int      // problems beyond maxProblems
@@ -57,12 +58,12 @@ type decoder struct {
 }
 
 // decode decodes a source by the table. Problems and warnings are sorted by line.
-func decode(source, format string, data []byte) (settings, []Warning, Problems) {
+func decode(host Host, source, format string, data []byte) (settings, []Warning, Problems) {
 	n, bad := parse(source, format, data)
 	if bad != nil {
 		return nil, nil, Problems{*bad}
 	}
-	d := &decoder{source: source}
+	d := &decoder{source: source, host: host}
 	into := settings{}
 	d.object(root, n, "", into)
 	return into, d.warnings, d.finish()
@@ -140,6 +141,7 @@ func (d *decoder) value(key *Key, m member, path string, into settings) {
 		d.warn(m.line, enterpriseText, path)
 		return
 	}
+	d.secrets(key, m, path)
 	info := key.info()
 	v, err := info.node(d, m.value, path)
 	if item := soleItem(m.value); item != nil && errors.Is(err, errMismatch) {

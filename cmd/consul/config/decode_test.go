@@ -101,7 +101,7 @@ a.hcl:5: invalid config key "port"; did you mean "ports"?`},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, _, problems := decode(tt.name, formatOf(tt.name), []byte(tt.text))
+			_, _, problems := decode(AnyHost(), tt.name, formatOf(tt.name), []byte(tt.text))
 			var got string
 			if problems != nil {
 				got = problems.Error()
@@ -114,7 +114,7 @@ a.hcl:5: invalid config key "port"; did you mean "ports"?`},
 }
 
 func TestManyMistakes(t *testing.T) {
-	_, _, problems := decode("a.hcl", formatHCL, []byte(strings.Repeat("xyzzy = 1\n", maxProblems+5)))
+	_, _, problems := decode(AnyHost(), "a.hcl", formatHCL, []byte(strings.Repeat("xyzzy = 1\n", maxProblems+5)))
 	if len(problems) != maxProblems+1 || problems[maxProblems].Error() != "a.hcl: and 5 more problems" {
 		t.Errorf("%d problems, the last is %q", len(problems), problems[len(problems)-1].Error())
 	}
@@ -134,7 +134,7 @@ func TestFormatsAgree(t *testing.T) {
 	for name, text := range tests {
 		t.Run(name, func(t *testing.T) {
 			format, _, _ := strings.Cut(name, "_")
-			got, warnings, problems := decode("a", format, []byte(text))
+			got, warnings, problems := decode(AnyHost(), "a", format, []byte(text))
 			if problems != nil || warnings != nil {
 				t.Fatal(problems, warnings)
 			}
@@ -177,7 +177,7 @@ func TestAliases(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			got, warnings, problems := decode("a.hcl", formatHCL, []byte(tt.text))
+			got, warnings, problems := decode(AnyHost(), "a.hcl", formatHCL, []byte(tt.text))
 			if problems != nil {
 				t.Fatal(problems)
 			}
@@ -207,7 +207,7 @@ func FuzzDecode(f *testing.F) {
 		var s settings
 		var warnings []Warning
 		var problems Problems
-		if n := actortest.Allocated(func() { s, warnings, problems = decode("fuzz", format, data) }); n > 1<<20+20_000*uint64(len(data)) {
+		if n := actortest.Allocated(func() { s, warnings, problems = decode(AnyHost(), "fuzz", format, data) }); n > 1<<20+20_000*uint64(len(data)) {
 			t.Errorf("%d bytes allocate %d", len(data), n)
 		}
 		for _, w := range warnings {
@@ -221,7 +221,7 @@ func FuzzDecode(f *testing.F) {
 			}
 			return
 		}
-		m := newMerger(defaults())
+		m := newMerger(defaults(), AnyHost())
 		m.addDev()
 		m.add(s)
 		rt, _, err := resolve(m.all, Args{Flags: &FlagValues{Dev: true}, Host: testHost()})

@@ -31,6 +31,7 @@ type Service struct {
 	SocketPath        string              `config:"socket_path"`         // path of a Unix socket, used instead of address and port
 	Checks            []Check             `config:"checks"`              // health checks; can also be written as check blocks
 	Token             secret.Text         `config:"token"`               // ACL token used to register the service; needs service:write
+	TokenFile         string              `config:"token_file"`          // file containing the token; a reload reads it again
 	Weights           Weights             `config:"weights"`             // for SRV answers
 	EnableTagOverride bool                `config:"enable_tag_override"` // allow the tags to be changed through the catalog API
 	Proxy             map[string]any      `config:"proxy"`               // proxy configuration, such as the destination service and upstreams
@@ -71,6 +72,7 @@ type Check struct {
 	Notes     string      `config:"notes"`      // free-form notes for operators
 	ServiceID string      `config:"service_id"` // attaches a top-level check to a service instead of the node
 	Token     secret.Text `config:"token"`      // ACL token used to register the check
+	TokenFile string      `config:"token_file"` // file containing the token; a reload reads it again
 	Status    string      `config:"status"`     // initial status: passing, warning or critical (the default)
 
 	HTTP              secret.URL     `config:"http"`                // URL to request; by default, 2xx is passing, 429 is warning, and anything else is critical
@@ -274,7 +276,8 @@ func (s Service) mistake() string {
 		if c.ServiceID != "" && c.ServiceID != s.ID && c.ServiceID != s.Name {
 			return fmt.Sprintf("its check has the service_id %q; remove that key, or move the check to that service", c.ServiceID)
 		}
-		if c.Token != "" && c.Token != s.Token {
+		unread := s.Token != "" && (s.Token.Reveal() == s.TokenFile || c.Token.Reveal() == c.TokenFile) // see decoder.token
+		if c.Token != "" && c.Token != s.Token && !unread {
 			return "its check has its own token, but is registered with the service's; set the token on the service"
 		}
 	}

@@ -40,7 +40,7 @@ func TestDefinitions(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			got, warnings, problems := decode("a", tt.format, []byte(tt.text))
+			got, warnings, problems := decode(AnyHost(), "a", tt.format, []byte(tt.text))
 			if problems != nil || warnings != nil {
 				t.Fatal(problems, warnings)
 			}

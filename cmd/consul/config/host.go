@@ -31,6 +31,8 @@ type Host struct {
 	Getenv func(name string) string
 	// SkipSecretFiles makes Load use a placeholder for each secret in a file, which may exist only on another machine.
 	SkipSecretFiles bool
+	// Validating makes a definition's unusable secret file a warning: the agent may run as another user, or under systemd.
+	Validating bool
 	// GOMAXPROCS is the number of threads that run Go code. Load warns if it is 1.
 	GOMAXPROCS int
 }
@@ -47,6 +49,13 @@ func ThisHost() Host {
 
 		DefaultSources: sync.OnceValue(address.DefaultSources),
 	}
+}
+
+// ValidatingHost is ThisHost for `consul validate`.
+func ValidatingHost() Host {
+	h := ThisHost()
+	h.Validating = true
+	return h
 }
 
 // AnyHost returns a Host for checking a configuration that may be for another machine. It has one address of each kind, which

@@ -63,7 +63,7 @@ func Load(a Args) (*Runtime, []Warning, error) {
 	if extra := a.Flags.extraArgs(); len(extra) > 0 {
 		return nil, nil, Problems{{Text: fmt.Sprintf("Unexpected extra arguments: %v", extra)}} // Consul's text
 	}
-	m := newMerger(defaults())
+	m := newMerger(defaults(), a.Host)
 	defer func() { a.Flags.logJSON, _ = m.all["log_json"].value.(bool) }()
 	if a.Flags.Dev {
 		m.addDev()
@@ -104,6 +104,7 @@ func Load(a Args) (*Runtime, []Warning, error) {
 
 // merger merges the sources of a configuration. Each source overrides those that were added before it.
 type merger struct {
+	host        Host
 	all         settings
 	unsupported map[string]bool // keys without effect that the user has set
 	warnings    []Warning
@@ -112,13 +113,13 @@ type merger struct {
 	dataDirs    []setting // each data_dir that the user has set, in order
 }
 
-func newMerger(lowest settings) *merger {
-	return &merger{all: lowest, unsupported: map[string]bool{}}
+func newMerger(lowest settings, host Host) *merger {
+	return &merger{host: host, all: lowest, unsupported: map[string]bool{}}
 }
 
 // addDev adds the settings of -dev.
 func (m *merger) addDev() {
-	s, _, problems := decode(devSource, formatHCL, []byte(dev))
+	s, _, problems := decode(m.host, devSource, formatHCL, []byte(dev))
 	if problems != nil {
 		panic("config: " + problems.Error())
 	}
@@ -153,7 +154,7 @@ func (m *merger) addSource(name, format string, data []byte) {
 
 // decodeSource returns a source's settings, and records its warnings and problems.
 func (m *merger) decodeSource(name, format string, data []byte) settings {
-	s, warnings, problems := decode(name, format, data)
+	s, warnings, problems := decode(m.host, name, format, data)
 	m.warnings = append(m.warnings, warnings...)
 	m.problems = append(m.problems, problems...)
 	return s
@@ -186,8 +187,8 @@ func (m *merger) warnAboutIDs() {
 }
 
 // LoadServices returns only the services and top-level checks in files and directories. It returns the same errors as [Load].
-func LoadServices(paths []string) ([]Service, []Check, []Warning, error) {
-	m := newMerger(settings{})
+func LoadServices(paths []string, host Host) ([]Service, []Check, []Warning, error) {
+	m := newMerger(settings{}, host)
 	if err := m.addFiles(&FlagValues{Paths: paths, pipes: map[string][]byte{}}); err != nil {
 		return nil, nil, m.warnings, err
 	}
@@ -216,7 +217,7 @@ func CheckDefinitions(flags *FlagValues) (only bool, warnings []Warning, err err
 			return false, nil, nil //nolint:nilerr // Load reports the error
 		}
 	}
-	m := newMerger(settings{})
+	m := newMerger(settings{}, ValidatingHost())
 	if err := m.addFiles(flags); err != nil || len(m.problems) > 0 || len(m.all) == 0 {
 		return false, nil, nil //nolint:nilerr // Load reports the error
 	}
@@ -241,7 +242,7 @@ func CheckDefinitions(flags *FlagValues) (only bool, warnings []Warning, err err
 // checkServiceDirs checks the directories of -service-dir alone. The configuration of the agent decides whether checks may
 // run programs.
 func checkServiceDirs(flags *FlagValues) ([]Warning, error) {
-	m := newMerger(settings{})
+	m := newMerger(settings{}, ValidatingHost())
 	m.addSource("", formatHCL, []byte("enable_local_script_checks = true"))
 	if _, err := m.addServiceDirs(flags); err != nil {
 		return m.warnings, err

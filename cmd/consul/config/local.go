@@ -66,7 +66,7 @@ func (l Local) precedesVariable(f file) bool {
 // omitCopies removes the list items from local.json's settings that the variable also has. Consul's image leaves a copy of the variable
 // in that file, and appending one list to the other would run each watch twice.
 func (m *merger) omitCopies(onDisk settings, l Local) {
-	variable, _, _ := decode(LocalVariable, formatHCL, []byte(l.Text)) // its problems are reported when it is added
+	variable, _, _ := decode(m.host, LocalVariable, formatHCL, []byte(l.Text)) // its problems are reported when it is added
 	for _, path := range sortedKeys(onDisk) {
 		set := onDisk[path]
 		items, newer := reflect.ValueOf(set.value), reflect.ValueOf(variable[path].value)
@@ -111,7 +111,7 @@ func (m *merger) checkLocal(flags *FlagValues) {
 		m.warnings = append(m.warnings, warn(origin{source: LocalVariable}, "not used; add -config-dir=%s", flags.Local.Dir))
 		return
 	}
-	local, _, _ := decode(LocalVariable, formatHCL, []byte(flags.Local.Text))
+	local, _, _ := decode(m.host, LocalVariable, formatHCL, []byte(flags.Local.Text))
 	for _, path := range sortedKeys(local) {
 		set, used := local[path], m.all[path]
 		merge := set.key.Kind.info().merge

@@ -127,7 +127,7 @@ func TestTwoDefinitionsOfOneID(t *testing.T) {
 	if got := warningsOf(t, "-dev", "-config-dir", dir); !slices.Equal(got, want) {
 		t.Errorf("warnings are\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	_, _, warnings, err := LoadServices([]string{a, b})
+	_, _, warnings, err := LoadServices([]string{a, b}, ThisHost())
 	if err != nil || len(warnings) != 2 || warnings[0].String() != want[0] {
 		t.Errorf("LoadServices: %v, %v", warnings, err)
 	}
@@ -137,7 +137,7 @@ func TestTwoDefinitionsOfOneID(t *testing.T) {
 // must have no field that a configuration file cannot set.
 func TestCheckFieldsAreRegistered(t *testing.T) {
 	var all Check
-	outside := []string{"ServiceID", "Token"} // fields of the CheckDefinition that contains the CheckType
+	outside := []string{"ServiceID", "Token", "TokenFile"} // for the CheckDefinition that contains the CheckType
 	for i := range reflect.TypeFor[Check]().NumField() {
 		name := reflect.TypeFor[Check]().Field(i).Name
 		c := Check{H2Ping: "x"} // H2PingUseTLS has an effect only with it

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/actor-consul/consul/actors/lib/util/textfile"
+	"github.com/actor-consul/consul/messages/lazyregexp"
 )
 
 // SecretFiles holds the paths of files that contain the gossip key and the agent's tokens. Each key is the name of the secret's
@@ -42,11 +43,15 @@ func (r *resolver) secretFiles() {
 		{"acl.tokens.default", f.Default}, {"acl.tokens.agent", f.Agent}, {"acl.tokens.replication", f.Replication},
 		{"acl.tokens.config_file_service_registration", f.Definitions}, {"acl.tokens.dns", f.DNS},
 	} {
+		fileKey := one.key + "_file"
+		inline, _ := r.settings[one.key].value.(string)
 		if one.path == "" {
+			if one.key != "encrypt" { // it is not valid base64
+				r.rejectVariable(one.key, inline)
+			}
 			continue
 		}
-		fileKey := one.key + "_file"
-		if inline, _ := r.settings[one.key].value.(string); inline != "" && r.origin(one.key).source != given {
+		if inline != "" && r.origin(one.key).source != given {
 			r.bad(fileKey, "cannot be combined with %s, which is set at %s; remove one of them", one.key, r.origin(one.key))
 			continue
 		}
@@ -64,6 +69,13 @@ func (r *resolver) secretFiles() {
 	}
 }
 
+// rejectVariable rejects a token that is an unexpanded variable. It runs after the merge, because a later file may replace a placeholder.
+func (r *resolver) rejectVariable(key, token string) {
+	if variable().MatchString(token) && r.origin(key).source != given {
+		r.bad(key, unexpandedText, key+"_file")
+	}
+}
+
 // CredentialPath expands a leading $CREDENTIALS_DIRECTORY in a path.
 func CredentialPath(path string, getenv func(string) string) (string, error) {
 	name, ok := strings.CutPrefix(path, "$"+credentialsVariable+"/")
@@ -74,7 +86,34 @@ func CredentialPath(path string, getenv func(string) string) (string, error) {
 	if dir == "" {
 		return "", errors.New(credentialsVariable + " is not set; add LoadCredential= to the systemd unit, or set the variable outside systemd")
 	}
-	return filepath.Join(dir, name), nil
+	return filepath.Abs(filepath.Join(dir, name))
+}
+
+// credentialKey matches the keys whose paths are expanded as they are decoded. The readers of token files and of agent_ca call
+// CredentialPath themselves, because an agent may not need them.
+var credentialKey = lazyregexp.New(`(?i)(^|\.)(tls_?)?((ca|cert|key|bearer_token)_?file|ca_?path)$`)
+
+// expandCredential applies CredentialPath to the value of such a key.
+func (d *decoder) expandCredential(key string, value *node, path string) {
+	text, _ := value.value.(string)
+	expanded, err := CredentialPath(text, d.host.Getenv)
+	if expanded == text || !credentialKey().MatchString(key) {
+		return
+	}
+	if err != nil {
+		d.unusable(value.line, path, err)
+		expanded, _ = filepath.Abs(text) // a check's relative path would be a second error
+	}
+	value.value = expanded
+}
+
+// expandCredentials is expandCredential for the keys of untyped objects.
+func (d *decoder) expandCredentials(objects []*node, path string) {
+	for _, o := range objects {
+		for _, m := range o.value.([]member) {
+			d.expandCredential(m.name, m.value, join(path, m.name))
+		}
+	}
 }
 
 // readSecret returns the content of a file without surrounding whitespace. Its errors never quote the content.

@@ -67,7 +67,7 @@ func (m *merger) serviceFile(path string, taken map[[2]string]usedID) (settings,
 	if err != nil {
 		return nil, Problems{{Source: path, Text: fmt.Sprintf("it cannot be read: %v", errors.Unwrap(err))}}
 	}
-	s, warnings, problems := decode(path, formatOf(path), data)
+	s, warnings, problems := decode(m.host, path, formatOf(path), data)
 	for _, key := range sortedKeys(s) {
 		if key != "services" {
 			m.problems.add(s[key].origin, "%s is not allowed in -service-dir or service_dirs, where invalid files are skipped: move it to a file in -config-dir", key)

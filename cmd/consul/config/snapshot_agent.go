@@ -133,6 +133,9 @@ var snapshotAgentTable = []Key{
 // remoteStorage has, for each remote storage that is not supported, the key that selects it.
 var remoteStorage = map[string]string{"azure_blob_storage": "container_name", "google_storage": "bucket"}
 
+// tokenFileKeys maps the snapshot agent's tokens to the settings that read them from a file.
+var tokenFileKeys = map[string]string{"token": "CONSUL_HTTP_TOKEN_FILE", "login.bearer_token": "login.bearer_token_file"}
+
 // snapshotAgentRoot is snapshotAgentTable as a tree. Its names may be written as in definitions, and are not compared with
 // the keys of an agent.
 var snapshotAgentRoot, _ = buildTree(snapshotAgentTable, nil, true)
@@ -168,7 +171,7 @@ func LoadSnapshotAgent(paths []string) (*SnapshotAgent, []Warning, error) {
 				continue
 			}
 			found = true
-			d, into := &decoder{source: f.path}, settings{}
+			d, into := &decoder{source: f.path, host: ThisHost()}, settings{}
 			d.object(snapshotAgentRoot, m.value, snapshotAgentKey, into)
 			problems = append(problems, d.finish()...)
 			all.merge(into)
@@ -196,6 +199,9 @@ func checkSnapshotAgent(all settings, problems *Problems) (warnings []Warning) {
 	defaults := defaultsOf(snapshotAgentTable)
 	for _, path := range sortedKeys(all) {
 		s := all[path]
+		if token, _ := s.value.(string); tokenFileKeys[path] != "" && variable().MatchString(token) {
+			problems.add(s.origin, "%s.%s "+unexpandedText, snapshotAgentKey, path, tokenFileKeys[path])
+		}
 		if s.key.Use != 0 {
 			continue
 		}

@@ -114,7 +114,7 @@ func startAgent(ts *testscript.TestScript, neg bool, args []string) {
 		return
 	}
 	o := agenttest.Options{Name: args[0], Args: args[1:]}
-	for _, name := range []string{"GOMAXPROCS", "CONSUL_HTTP_TOKEN_FILE"} {
+	for _, name := range []string{"GOMAXPROCS", "CONSUL_HTTP_TOKEN_FILE", "CREDENTIALS_DIRECTORY"} {
 		if value := ts.Getenv(name); value != "" {
 			o.Env = append(o.Env, name+"="+value)
 		}

@@ -35,7 +35,7 @@ func (f *Field) Mistaken() bool {
 	switch {
 	case f.Harmless():
 		return false
-	case f.Tenant != "", f.repeated, f.IsCatalogCheckID():
+	case f.Tenant != "", f.repeated, f.IsCatalogCheckID(), f.isTokenFile():
 		return true
 	case f.in == reflect.TypeFor[wire.CheckType]() && (f.alone || name == "url"): // an empty check would be dropped
 		return true
@@ -54,6 +54,9 @@ func (f *Field) Mistaken() bool {
 func (f *Field) IsCatalogCheckID() bool {
 	return f.in == reflect.TypeFor[wire.HealthCheck]() && strings.EqualFold(f.Name, "ID")
 }
+
+// isTokenFile reports whether the field is token_file. Dropping it would register the object with a different token.
+func (f *Field) isTokenFile() bool { return keyname.Equal(f.Name, "TokenFile") }
 
 // shortens reports whether a folded name is a known one with letters missing, such as deregisterafter.
 func shortens(name, known string) bool {

@@ -41,6 +41,9 @@ func (f *Field) Error() string {
 	if f.repeated {
 		return fmt.Sprintf("json: field %.64q is given twice; put several checks into one Checks list", f.Name)
 	}
+	if f.isTokenFile() {
+		return text + "; only services, checks and watches in configuration files have a token file, and a request sends its token in X-Consul-Token"
+	}
 	if near := nearest.Word(f.Name, f.known); near != "" {
 		return text + "; did you mean " + near + "?"
 	}

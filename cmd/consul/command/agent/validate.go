@@ -86,7 +86,7 @@ func (c *validateCommand) validate(paths []string) ([]config.Warning, error) {
 		return warnings, err
 	}
 	chooser := agent.AddressChooser{SkipCloud: true}
-	rt, warnings, here := config.Load(config.Args{Flags: flags, Host: config.ThisHost(), ChooseAddress: chooser.Choose})
+	rt, warnings, here := config.Load(config.Args{Flags: flags, Host: config.ValidatingHost(), ChooseAddress: chooser.Choose})
 	if here == nil {
 		if err := agent.CheckIntroductions(rt); err != nil {
 			return warnings, err

@@ -27,8 +27,8 @@ Deregistered service: web`,
 
 // servicesIn returns the services and top-level checks that files define. If ok is false, it has printed the
 // error, and Run must return 1.
-func servicesIn(c *cli.HTTPCommand, paths []string, flag string) (services []config.Service, checks []config.Check, ok bool) {
-	services, checks, warnings, err := config.LoadServices(paths)
+func servicesIn(c *cli.HTTPCommand, host config.Host, paths []string, flag string) (services []config.Service, checks []config.Check, ok bool) {
+	services, checks, warnings, err := config.LoadServices(paths, host)
 	for _, w := range warnings {
 		c.UI.Warn("WARNING: " + cli.PrintableLines(w.String()))
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/cmd/consul/config"
 )
 
 // servicesDeregisterCommand deregisters services from the agent.
@@ -55,7 +56,7 @@ func (c *servicesDeregisterCommand) Run(args []string) int {
 	}
 	ids := []string{c.id}
 	if c.id == "" {
-		defined, _, ok := servicesIn(&c.HTTPCommand, files, "id")
+		defined, _, ok := servicesIn(&c.HTTPCommand, config.AnyHost(), files, "id") // the token files may be gone
 		if !ok {
 			return 1
 		}

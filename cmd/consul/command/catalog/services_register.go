@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/config"
 	"github.com/actor-consul/consul/messages/wire"
@@ -44,7 +46,10 @@ several checks or other options.
 A file or a -check flag replaces the checks of the service's previous definition.
 Separately registered checks stay, and a replaced check keeps its status until
 its next result. A top-level check in a file must name one of the files' services
-in service_id.`,
+in service_id.
+
+A service with token or token_file is registered with that token, unless -token
+or -token-file is given. This command reads the file, not the agent.`,
 		Example: `
 $ consul services register web.hcl
 Registered service: web
@@ -94,7 +99,11 @@ func (c *servicesRegisterCommand) Run(args []string) int {
 			c.UI.Warn(fmt.Sprintf("WARNING: the address %q of service %q is not an IP address or a host name, so DNS clients and proxies cannot use it. "+
 				"Give only the host as the address, and the port with -port or the port key.", s.Address, s.Name))
 		}
-		if _, err := agent.Raw().Write("/v1/agent/service/register", s, nil, nil); err != nil {
+		options := new(api.WriteOptions)
+		if c.HTTP.Token == "" && c.HTTP.TokenFile == "" {
+			options.Token = s.Token // the agent ignores the one in the body
+		}
+		if _, err := agent.Raw().Write("/v1/agent/service/register", s, nil, options); err != nil {
 			return c.Failed("Error registering service %q: %s", s.Name, c.HTTP.Explain(err))
 		}
 		c.UI.Output("Registered service: " + cli.Printable(s.Name))
@@ -120,7 +129,7 @@ func (c *servicesRegisterCommand) services(files []string) (services []*wire.Ser
 	if service != nil {
 		return []*wire.ServiceDefinition{service}, true
 	}
-	defined, checks, ok := servicesIn(&c.HTTPCommand, files, "name")
+	defined, checks, ok := servicesIn(&c.HTTPCommand, config.ThisHost(), files, "name")
 	if err := config.AttachChecks(defined, checks); err != nil {
 		c.Failed("Error: %s", err)
 		return nil, false
