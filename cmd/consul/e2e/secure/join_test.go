@@ -68,7 +68,7 @@ func TestRejectedJoins(t *testing.T) {
 	m.Relaunch()
 	m.awaitWorking()
 
-	c.awaitAuditRecord(`"PUT"`, "/v1/join-tokens", `"200"`)
+	c.awaitAuditRecord(`"PUT"`, "/v1/join-tokens", `{"type":"join-token","id":"`+validID+`"}`, `"200"`)
 	c.awaitAuditRecord(`"DELETE"`, "/v1/join-token/", `"200"`)
 	c.awaitAuditRecord(`"JOIN"`, validID, "node=web2", m.Addr, `"200"`)
 	c.awaitAuditRecord(`"JOIN"`, validID, "node=WEB", m.Addr, `"403"`)
