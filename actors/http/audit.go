@@ -76,8 +76,11 @@ func (a *auditor) identify(r *request) {
 		return
 	}
 	r.needsAccessor = false
-	if grant, ok := r.access().Rights().(*acl.Grant); ok {
-		r.accessor = grant.Accessor
+	switch rights := r.access().Rights().(type) {
+	case *acl.Grant:
+		r.accessor, r.withoutToken = rights.Accessor, rights.Anonymous || rights.Unchecked != nil
+	case *acl.Unresolved:
+		r.withoutToken = true
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// maxRejectedNames limits the bytes that the objects of a rejected request take in its audit record.
+// maxRejectedNames limits the bytes that the objects take in the audit record of a request that has written nothing.
 const maxRejectedNames = 8 << 10
 
 // audited is an object that a request's body names.
@@ -110,14 +110,15 @@ func (r *request) auditACL(message any) {
 	}
 }
 
-// recordedObjects returns the objects for the record, their size, and the number of omitted ones. Only a rejected request loses any:
-// after a timeout or a disconnect, the write may have succeeded. The limits on the body bound the other records.
+// recordedObjects returns the objects for the record, their size, and the number of omitted ones. A successful write keeps all, and so
+// does a token's write after a timeout or a disconnect, because it may have succeeded. Other requests must not fill the log.
 func (r *request) recordedObjects() (objects []audited, size, omitted int) {
 	const overhead = 48 // roughly, for the field names
 	rejected := r.out.status >= http.StatusBadRequest && r.out.status < http.StatusInternalServerError
+	limited := rejected || r.onlyReads || r.withoutToken && r.out.status != http.StatusOK
 	for _, o := range r.objects {
 		n := overhead + len(o.Verb) + len(o.Name) + len(o.ID) + len(o.Node) + len(o.Source) + len(o.Datacenter)
-		if !rejected || size+n <= maxRejectedNames {
+		if !limited || size+n <= maxRejectedNames {
 			objects, size = append(objects, o), size+n
 		}
 	}

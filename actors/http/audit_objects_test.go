@@ -116,6 +116,7 @@ func TestAuditOmitsOnlyTheNamesOfRejectedRequests(t *testing.T) {
 	}{
 		{transaction(most, "cas"), http.StatusConflict, 2, most - 2},
 		{transaction(most, "set"), http.StatusOK, most, 0},
+		{transaction(most, "get-or-empty"), http.StatusOK, 2, most - 2},
 		{transaction(most+1, "set"), http.StatusRequestEntityTooLarge, 0, 0},
 	} {
 		status := call(a, "PUT", "/v1/txn", tt.body).Code
@@ -128,6 +129,10 @@ func TestAuditOmitsOnlyTheNamesOfRejectedRequests(t *testing.T) {
 		r := &request{out: &writer{status: status}, objects: []audited{{Name: strings.Repeat("k", 2*maxRejectedNames)}}}
 		if objects, size, _ := r.recordedObjects(); len(objects) != 1 || size < 2*maxRejectedNames {
 			t.Errorf("status %d: %d objects of %d bytes", status, len(objects), size)
+		}
+		r.withoutToken = true
+		if objects, _, omitted := r.recordedObjects(); len(objects) != 0 || omitted != 1 {
+			t.Errorf("status %d without a token: %d objects, and %d omitted", status, len(objects), omitted)
 		}
 	}
 }

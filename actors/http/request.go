@@ -43,6 +43,7 @@ type request struct {
 	objects       []audited      // for the audit log; see audit
 
 	tokenChecked, tokenDeleted bool // set by confirmed
+	withoutToken, onlyReads    bool // for recordedObjects
 }
 
 // Context returns the context of the request, with its memory.Account.

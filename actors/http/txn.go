@@ -86,6 +86,7 @@ func txn(r *request) (*answer, error) {
 	if slices.ContainsFunc(ops, isWrite) {
 		return txnApply(r, ops)
 	}
+	r.onlyReads = true
 	return txnRead(r, ops)
 }
 
