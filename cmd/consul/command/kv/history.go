@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -15,12 +16,11 @@ import (
 // kvHistoryCommand lists the recent changes to a key.
 type kvHistoryCommand struct {
 	keyCommand
-	format cli.Choice
 	values bool
 }
 
 func newKVHistoryCommand(ui cli.UI) cli.Command {
-	c := &kvHistoryCommand{format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}}}
+	c := &kvHistoryCommand{}
 	c.init(ui, cli.Usage{
 		Name:     "kv history",
 		Operands: "KEY",
@@ -37,7 +37,7 @@ Time                  Change   Index  Size  Author
 2026-03-02T09:14:07Z  changed  58     4     deploy (0b7c1f0e-5d52-4c1e-9f0a-3a1d6c2e8b44)
 2026-03-01T16:40:31Z  created  21     4     alice (7e3a9c55-1b0d-4f6a-8c27-d94e0f5b6a13)`,
 	})
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.FormatFlag()
 	c.Flags.BoolVar(&c.values, "values", false, "also show the values; requires key:write, and a prefix of the key in limits.kv_history_prefixes")
 	return c
 }
@@ -57,15 +57,14 @@ func (c *kvHistoryCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
-	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: func(r *http.Request) {
-		query := r.URL.Query()
-		if query.Set("key", key); c.values {
-			query.Set("values", "")
-		}
-		r.URL.RawQuery = query.Encode()
-	}}
+	const path = "/v1/kv-history"
+	parameters := url.Values{"key": {key}}
+	if c.values {
+		parameters.Set("values", "")
+	}
+	cfg.HttpClient.Transport = cli.WithParameters(cfg.HttpClient.Transport, path, parameters)
 	var versions []wire.KeyVersion
-	_, err := agent.Raw().Query("/v1/kv-history", &versions, c.Query())
+	_, err := agent.Raw().Query(path, &versions, c.Query())
 	switch status, _ := errors.AsType[api.StatusError](err); {
 	case status.Code == http.StatusNotFound || wire.IsUnknownMethod(err):
 		return c.Failed("Error! The agent or a server keeps no key history; HashiCorp Consul does not have this feature")
@@ -73,11 +72,8 @@ func (c *kvHistoryCommand) Run(args []string) int {
 		return c.RequestFailed("reading the key's history", err)
 	case len(versions) == 0:
 		return c.Failed("Error! No key exists at: %s, and the server has no record of a change to it", oneLine(key))
-	case c.format.Word == "json":
-		c.UI.Output(cli.ToJSON(versions))
-	default:
-		c.UI.Output(c.table(versions))
 	}
+	c.Show(versions, c.table(versions))
 	return 0
 }
 
