@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/actor-consul/consul/cmd/consul/address"
@@ -202,8 +201,8 @@ func LoadServices(paths []string, host Host) ([]Service, []Check, []Warning, err
 }
 
 // CheckDefinitions checks files that have nothing but definitions of services and checks, such as one that is about to be
-// added to the configuration of an agent, or directories of -service-dir without other files. It reports false if a path is a
-// directory, or if a file has anything else or a mistake that [Load] finds as well.
+// added to the configuration of an agent, or directories of -service-dir without other files. It reports false if a file has
+// anything else, or a mistake that [Load] finds as well.
 func CheckDefinitions(flags *FlagValues) (only bool, warnings []Warning, err error) {
 	if len(flags.ServiceDirs) > 0 {
 		if len(flags.Paths) > 0 {
@@ -211,11 +210,6 @@ func CheckDefinitions(flags *FlagValues) (only bool, warnings []Warning, err err
 		}
 		warnings, err = checkServiceDirs(flags)
 		return true, warnings, err
-	}
-	for _, path := range flags.Paths {
-		if info, err := os.Stat(path); err != nil || info.IsDir() {
-			return false, nil, nil //nolint:nilerr // Load reports the error
-		}
 	}
 	m := newMerger(settings{}, ValidatingHost())
 	if err := m.addFiles(flags); err != nil || len(m.problems) > 0 || len(m.all) == 0 {
@@ -240,7 +234,7 @@ func CheckDefinitions(flags *FlagValues) (only bool, warnings []Warning, err err
 }
 
 // checkServiceDirs checks the directories of -service-dir alone. The configuration of the agent decides whether checks may
-// run programs.
+// run programs. A file that an agent would skip is an error.
 func checkServiceDirs(flags *FlagValues) ([]Warning, error) {
 	m := newMerger(settings{}, ValidatingHost())
 	m.addSource("", formatHCL, []byte("enable_local_script_checks = true"))
@@ -248,5 +242,8 @@ func checkServiceDirs(flags *FlagValues) ([]Warning, error) {
 		return m.warnings, err
 	}
 	m.warnAboutIDs()
+	for _, path := range m.skipped {
+		m.problems.add(origin{source: path}, "an agent would skip this file")
+	}
 	return m.warnings, m.problems.err()
 }

@@ -33,8 +33,10 @@ complete configuration, so this command can fail for an agent that gets
 further settings from flags. Problems specific to this machine, such as a
 missing address or a certificate that does not match its key, are warnings.
 
-Files that contain only service and check definitions are validated on their
-own, without settings such as data_dir. A directory must be complete.`,
+Files and directories that contain only service and check definitions are
+validated on their own, without settings such as data_dir. An invalid file in
+-service-dir is an error, unless you also pass the agent's configuration: the
+agent would skip the file and start, so it is then a warning.`,
 			Example: `
 $ consul validate /etc/consul.d
 Configuration is valid!
@@ -45,7 +47,7 @@ Configuration is valid!`,
 		format: cli.Choice{Options: []string{"hcl", "json"}},
 	}
 	c.Flags.Var(&c.format, "config-format", "parse every file as `FORMAT` (hcl or json), regardless of its extension")
-	c.Flags.Var(&c.serviceDirs, "service-dir", "check the directory `PATH` as the agent's -service-dir does, reporting errors as warnings")
+	c.Flags.Var(&c.serviceDirs, "service-dir", "check the directory `PATH` as the agent's -service-dir does")
 	c.Flags.BoolVar(&c.quiet, "quiet", false, "print only errors")
 	return c
 }
