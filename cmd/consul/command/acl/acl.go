@@ -37,8 +37,7 @@ $ consul acl explain key:read app/port`,
 // aclCommand is a command below `consul acl`. Its constructor adds the flags and sets do.
 type aclCommand struct {
 	cli.HTTPCommand
-	format cli.Choice
-	meta   bool // show the hash and the indexes of objects, too
+	meta bool // show the hash and the indexes of objects, too
 
 	// most is the highest number of operands. Without it, the command takes none.
 	most int
@@ -51,18 +50,12 @@ type aclCommand struct {
 }
 
 func newACLCommand(ui cli.UI, u cli.Usage) *aclCommand {
-	c := &aclCommand{HTTPCommand: cli.NewHTTPCommand(ui, u), format: cli.Choice{Word: prettyFormat, Options: []string{prettyFormat, jsonFormat}}}
+	c := &aclCommand{HTTPCommand: cli.NewHTTPCommand(ui, u)}
 	c.ServerFlags()
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.FormatFlag()
 	c.TenancyFlags()
 	return c
 }
-
-// The values of -format.
-const (
-	prettyFormat = "pretty"
-	jsonFormat   = "json"
-)
 
 // newACLObjectCommand returns a command that prints ACL objects, with -meta.
 func newACLObjectCommand(ui cli.UI, u cli.Usage) *aclCommand {
@@ -108,7 +101,7 @@ func (c *aclCommand) requestError(text string, err error) error {
 
 // show prints an ACL object, or a list of them: v as JSON, or text for people.
 func (c *aclCommand) show(v any, text string) {
-	if c.format.Word == jsonFormat {
+	if c.WantsJSON() {
 		text = aclJSON(v, "    ")
 	}
 	if text != "" {

@@ -9,31 +9,25 @@ import (
 )
 
 // versionCommand prints the version of Consul that this program is compatible with.
-type versionCommand struct {
-	cli.Base
-	format cli.Choice
-}
+type versionCommand struct{ cli.Base }
 
 func newVersionCommand(ui cli.UI) cli.Command {
-	c := &versionCommand{
-		Base: cli.NewBase(ui, cli.Usage{
-			Name:    "version",
-			Summary: "Show the version",
-			About: `
+	c := &versionCommand{Base: cli.NewBase(ui, cli.Usage{
+		Name:    "version",
+		Summary: "Show the version",
+		About: `
 Shows the Consul version whose API this binary implements, which is the
 version that clients and scripts compare. The last line identifies the binary
 itself: actor-consul, its version and its revision.`,
-			Example: `
+		Example: `
 $ consul version
 Consul v2.0.4
 Revision 2ec7eef5
 Build Date 2026-03-04T05:06:07Z
 Protocol 2 spoken by default, understands 2 to 3 (agent will automatically use protocol >2 when speaking to compatible agents)
 actor-consul 0.7.0 (2ec7eef5)`,
-		}),
-		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
-	}
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	})}
+	c.FormatFlag()
 	return c
 }
 
@@ -42,11 +36,8 @@ func (c *versionCommand) Run(args []string) int {
 	if _, ok := c.Parse(args, 0, 0); !ok {
 		return 1
 	}
-	if c.format.Word == "json" {
-		c.UI.Output(versionJSON(version.ReadBuild()))
-	} else {
-		c.UI.Output(versionText(version.ReadBuild()))
-	}
+	build := version.ReadBuild()
+	c.Show(versionJSON(build), versionText(build))
 	return 0
 }
 
@@ -66,21 +57,21 @@ func versionText(b version.Build) string {
 	return strings.Join(lines, "\n")
 }
 
-// versionJSON formats the version as JSON, with Consul's fields and Program, which Consul lacks.
-func versionJSON(b version.Build) string {
-	type rpc struct{ Default, Min, Max int }
-	return cli.ToJSON(struct {
-		Version    string
-		Revision   string
-		Prerelease string
-		BuildDate  string
-		RPC        rpc
-		Program    string
-	}{
+// shownVersion has Consul's fields and Program, which Consul lacks.
+type shownVersion struct {
+	Version, Revision, Prerelease, BuildDate string
+	RPC                                      protocolVersions
+	Program                                  string
+}
+
+type protocolVersions struct{ Default, Min, Max int }
+
+func versionJSON(b version.Build) shownVersion {
+	return shownVersion{
 		Version:   version.Compat,
 		Revision:  b.Revision,
 		BuildDate: b.Date,
-		RPC:       rpc{version.ProtocolDefault, version.ProtocolMin, version.ProtocolMax},
+		RPC:       protocolVersions{version.ProtocolDefault, version.ProtocolMin, version.ProtocolMax},
 		Program:   version.Program + " " + b.Version,
-	})
+	}
 }

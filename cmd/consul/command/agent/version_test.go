@@ -3,6 +3,7 @@ package agent
 import (
 	"testing"
 
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/version"
 )
 
@@ -33,7 +34,7 @@ func TestVersionText(t *testing.T) {
 }
 
 func TestVersionJSON(t *testing.T) {
-	got := versionJSON(version.Build{Version: "0.2.0", Revision: "0123abcd", Date: "2026-03-04T05:06:07Z"})
+	got := cli.ToJSON(versionJSON(version.Build{Version: "0.2.0", Revision: "0123abcd", Date: "2026-03-04T05:06:07Z"}))
 	want := `{
    "Version": "2.0.4",
    "Revision": "0123abcd",

@@ -15,12 +15,11 @@ const exitDifferent = 2
 // diffCommand prints the differences between a source and the cluster.
 type diffCommand struct {
 	sourceCommand
-	format     cli.Choice
 	hideValues bool
 }
 
 func newDiffCommand(ui cli.UI) cli.Command {
-	c := &diffCommand{format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}}}
+	c := &diffCommand{}
 	c.init(ui, cli.Usage{
 		Name:     "diff",
 		Operands: "SOURCE",
@@ -39,7 +38,7 @@ $ consul diff cluster
     +8080
 0 to create, 1 to update, 0 to delete.`,
 	})
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.FormatFlag()
 	c.Flags.BoolVar(&c.hideValues, "hide-values", false, "print only the paths that differ")
 	return c
 }
@@ -55,8 +54,8 @@ func (c *diffCommand) Run(args []string) int {
 	if err != nil {
 		return c.fail(err)
 	}
-	if c.format.Word == "json" {
-		c.UI.Output(cli.ToJSON(c.report(p.differences)))
+	if c.WantsJSON() {
+		c.ShowJSON(c.report(p.differences))
 	} else {
 		c.UI.Output(c.text(p.differences))
 	}

@@ -117,7 +117,6 @@ func addExport(e *api.ExportedServicesConfigEntry, service string, consumers []a
 type exportedServicesCommand struct {
 	cli.HTTPCommand
 	filter string
-	format cli.Choice
 }
 
 func newExportedServicesCommand(ui cli.UI) cli.Command {
@@ -129,10 +128,10 @@ func newExportedServicesCommand(ui cli.UI) cli.Command {
 $ consul services exported-services
 Service  Consumer Peers
 web      east, west`,
-	}), format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}}}
+	})}
 	c.ServerFlags()
 	c.Flags.StringVar(&c.filter, "filter", "", "filter `EXPRESSION`, such as 'east in Consumers.Peers'")
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.FormatFlag()
 	return c
 }
 
@@ -148,8 +147,7 @@ func (c *exportedServicesCommand) Run(args []string) int {
 	switch {
 	case err != nil:
 		return c.RequestFailed("reading exported services", err)
-	case c.format.Word == "json":
-		c.UI.Output(cli.ToJSON(services))
+	case c.ShowJSON(services):
 		return 0
 	case len(services) == 0:
 		c.UI.Error("No service is exported.")

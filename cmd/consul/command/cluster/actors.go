@@ -17,16 +17,14 @@ const maxFailure = 80
 // actorsCommand lists the actors of a running agent.
 type actorsCommand struct {
 	rpcOrHTTPCommand
-	format cli.Choice
-	tree   bool
+	tree bool
 }
 
 func newActorsCommand(ui cli.UI) cli.Command {
-	c := &actorsCommand{
-		rpcOrHTTPCommand: newRPCOrHTTPCommand(ui, cli.Usage{
-			Name:    "actors",
-			Summary: "List the agent's internal actors and their state",
-			About: `
+	c := &actorsCommand{rpcOrHTTPCommand: newRPCOrHTTPCommand(ui, cli.Usage{
+		Name:    "actors",
+		Summary: "List the agent's internal actors and their state",
+		About: `
 Lists the agent's internal components (actors) in start order, with each
 actor's state, queued and handled messages, restart count, start time and last
 failure. Use it to find out which part of an agent is misbehaving. An actor in
@@ -38,15 +36,13 @@ With -tree, it shows each actor below its supervisor, with its purpose and the
 type of the message that it is handling. "Busy" is its share of the last
 minute, estimated from one sample per second. Each check and each proxy has a child actor, whose
 name is hidden unless the token can read this node and all services.`,
-			Example: `
+		Example: `
 $ consul actors
 Actor  State    Mailbox  Handled  Restarts  Up since              Last failure        Served
 logs   running  0        1382     0         2026-03-04T05:06:07Z  -                   -
 dns    running  0        12       1         2026-03-04T07:00:01Z  index out of range  90211`,
-		}),
-		format: cli.Choice{Word: "table", Options: []string{"table", "json"}},
-	}
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: table, or json, which includes the full text of the last failure")
+	})}
+	c.FormatFlagOf(cli.Choice{Word: "table", Options: []string{"table", "json"}}, "table, or json, which includes the full text of the last failure")
 	c.Flags.BoolVar(&c.tree, "tree", false, "show supervisors and their children, with busy time and current message")
 	return c
 }
@@ -69,11 +65,7 @@ func (c *actorsCommand) Run(args []string) int {
 	if err != nil {
 		return c.RequestFailed("listing the actors", err)
 	}
-	if c.format.Word == "json" {
-		c.UI.Output(actorsJSON(actors))
-	} else {
-		c.UI.Output(table(actors))
-	}
+	c.Show(actorsJSON(actors), table(actors))
 	return 0
 }
 
@@ -126,7 +118,7 @@ func failureLine(failure string) string {
 }
 
 // actorsJSON has the fields of /v1/agent/actors.
-func actorsJSON(actors []agentrpc.Actor) string {
+func actorsJSON(actors []agentrpc.Actor) []messages.ActorInfo {
 	list := make([]messages.ActorInfo, len(actors))
 	for i, a := range actors {
 		list[i] = messages.ActorInfo{
@@ -145,7 +137,7 @@ func actorsJSON(actors []agentrpc.Actor) string {
 			Message:       a.Message,
 		}
 	}
-	return cli.ToJSON(list)
+	return list
 }
 
 // timeOf returns the time of Unix nanoseconds, and the zero time for 0.

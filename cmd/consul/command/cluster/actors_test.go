@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
 
@@ -43,10 +44,10 @@ func TestFailureLine(t *testing.T) {
 }
 
 func TestActorsJSON(t *testing.T) {
-	got := actorsJSON([]agentrpc.Actor{
+	got := cli.ToJSON(actorsJSON([]agentrpc.Actor{
 		{Name: "logs", State: "running", Handled: 1382, Since: start.UnixNano()},
 		{Name: "dns", State: "stopped", Restarts: 3, LastFailure: "a\nb", LastFailureAt: start.UnixNano()},
-	})
+	}))
 	want := `[
    {
       "Name": "logs",

@@ -8,17 +8,15 @@ import (
 // actorsTraceCommand streams the messages between an agent's actors.
 type actorsTraceCommand struct {
 	rpcOrHTTPCommand
-	format cli.Choice
-	all    bool
+	all bool
 }
 
 func newActorsTraceCommand(ui cli.UI) cli.Command {
-	c := &actorsTraceCommand{
-		rpcOrHTTPCommand: newRPCOrHTTPCommand(ui, cli.Usage{
-			Name:     "actors trace",
-			Operands: "[NAME...]",
-			Summary:  "Stream the messages that the agent's actors handle",
-			About: `
+	c := &actorsTraceCommand{rpcOrHTTPCommand: newRPCOrHTTPCommand(ui, cli.Usage{
+		Name:     "actors trace",
+		Operands: "[NAME...]",
+		Summary:  "Stream the messages that the agent's actors handle",
+		About: `
 Prints a line for each message that an actor handles, until you press Ctrl-C
 or the agent stops: the time, the sender, the receiver, the message's type, and
 how long it took. The sender is "-" if the message came from a request or from
@@ -28,16 +26,14 @@ With names, it shows only the messages from or to these actors, including the
 periodic ones such as check results. "consul actors" lists the names. If the
 command cannot keep up, the agent drops lines and reports how many. It needs
 agent:read.`,
-			Example: `
+		Example: `
 $ consul actors trace leave
 05:06:01.000000  the trace has begun
 05:06:07.000104            - -> leave        messages.BeginLeave             95µs
 05:06:07.000171        leave -> local        messages.Withdraw               40µs
 ...`,
-		}),
-		format: cli.Choice{Word: "text", Options: []string{"text", "json"}},
-	}
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: text, or json with one object per line and the duration in nanoseconds")
+	})}
+	c.FormatFlagOf(cli.Choice{Word: "text", Options: []string{"text", "json"}}, "text, or json with one object per line and the duration in nanoseconds")
 	c.Flags.BoolVar(&c.all, "all", false, "also show periodic messages, and those from an actor's own timers and background work")
 	return c
 }
@@ -55,7 +51,7 @@ func (c *actorsTraceCommand) Run(args []string) int {
 	defer agent.Close()
 	ctx, stop := cli.SignalContext()
 	defer stop()
-	request := agentrpc.TraceRequest{Actors: names, All: c.all, JSON: c.format.Word == "json"}
+	request := agentrpc.TraceRequest{Actors: names, All: c.all, JSON: c.WantsJSON()}
 	err := agent.Trace(ctx, request, func(line string) {
 		switch {
 		case line == agentrpc.StopNotice:

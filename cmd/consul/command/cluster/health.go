@@ -21,7 +21,6 @@ const healthPollInterval = time.Second
 // healthCommand shows the health of services.
 type healthCommand struct {
 	cli.HTTPCommand
-	format  cli.Choice
 	passing int
 	wait    time.Duration
 	stable  time.Duration
@@ -29,12 +28,11 @@ type healthCommand struct {
 }
 
 func newHealthCommand(ui cli.UI) cli.Command {
-	c := &healthCommand{
-		HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
-			Name:     "health",
-			Operands: "[SERVICE]",
-			Summary:  "Show the health of services, or wait until they are healthy",
-			About: `
+	c := &healthCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+		Name:     "health",
+		Operands: "[SERVICE]",
+		Summary:  "Show the health of services, or wait until they are healthy",
+		About: `
 Lists the services with the worst first, or one service with the output of its
 failing checks. The checks of an instance's node and sidecar proxy also count.
 Requires service:read on the services and their proxies, and node:read.
@@ -47,17 +45,15 @@ To gate a deployment, run the second example on each machine after its restart,
 with -passing set to the number of all instances. -wait counts only check
 results from after the command's start, so it can take one interval or TTL. Add
 -stable to catch a version that fails a little later.`,
-			Example: `
+		Example: `
 $ consul health
 
 $ consul health -passing=3 -stable=10s -wait=5m web
 
 $ consul health -tag=v2 web`,
-		}),
-		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
-	}
+	})}
 	c.DatacenterFlag()
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.FormatFlag()
 	c.Flags.IntVar(&c.passing, "passing", 0, "exit with 0 if at least `N` instances of SERVICE pass, and with 2 if fewer do")
 	c.Flags.DurationVar(&c.wait, "wait", 0, "retry for up to `DURATION` until the exit code is 0 by new check results, also after errors")
 	c.Flags.DurationVar(&c.stable, "stable", 0, "with -wait, count an instance only after it has passed for `DURATION`, plus the time that its checks need to detect a failure")
@@ -89,9 +85,7 @@ func (c *healthCommand) Run(args []string) int {
 		return exitUnknown
 	}
 	report.confirmHealthy(c.HTTP, statusTimeout)
-	if c.format.Word == "json" {
-		c.UI.Output(report.json())
-	} else if !report.empty() {
+	if !c.ShowJSON(report.json()) && !report.empty() {
 		c.UI.Output(report.text())
 	}
 	exit, reason := report.evaluate(c.passing)
@@ -248,22 +242,26 @@ func (c failingCheck) text() string {
 	return strings.Join(lines, "\n")
 }
 
-func (h healthReport) json() string {
-	type service struct {
-		Name, Health string
-		servicehealth.Counts
-		FailingChecks []failingCheck
-	}
-	services := []service{}
+// shownHealth is the output of -format=json.
+type shownHealth struct {
+	Services      []shownService
+	MayBeFiltered bool
+}
+
+type shownService struct {
+	Name, Health string
+	servicehealth.Counts
+	FailingChecks []failingCheck
+}
+
+func (h healthReport) json() shownHealth {
+	services := []shownService{}
 	for _, s := range h.services {
 		checks := []failingCheck{}
 		for _, c := range s.Checks {
 			checks = append(checks, failingCheckOf(c))
 		}
-		services = append(services, service{s.Name, h.word(s), s.Counts, checks})
+		services = append(services, shownService{s.Name, h.word(s), s.Counts, checks})
 	}
-	return cli.ToJSON(struct {
-		Services      []service
-		MayBeFiltered bool
-	}{services, h.partial()})
+	return shownHealth{services, h.partial()}
 }

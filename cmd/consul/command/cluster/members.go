@@ -23,16 +23,14 @@ type membersCommand struct {
 	rpcOrHTTPCommand
 	detailed, wan               bool
 	datacenter, filter, segment string
-	format                      cli.Choice
 	status, role                cli.Pattern
 }
 
 func newMembersCommand(ui cli.UI) cli.Command {
-	c := &membersCommand{
-		rpcOrHTTPCommand: newRPCOrHTTPCommand(ui, cli.Usage{
-			Name:    "members",
-			Summary: "List the cluster's members",
-			About: `
+	c := &membersCommand{rpcOrHTTPCommand: newRPCOrHTTPCommand(ui, cli.Usage{
+		Name:    "members",
+		Summary: "List the cluster's members",
+		About: `
 Lists the members of the gossip pool, as seen by this agent. Members that have
 failed or left are listed until they are reaped. By default, the output is one
 line of tags per member over RPC, as in Consul 0.x, and a table over HTTP.
@@ -40,19 +38,17 @@ With -detailed, agents that run actor-consul are identified by the tag
 actor_consul.
 
 The exit status is 2 if no member matches.`,
-			Example: `
+		Example: `
 $ consul members
 alder  10.1.10.38:8301  alive  role=consul,dc=dc1,vsn=2,…
 
 $ consul members -status=failed -format=json`,
-		}),
-		format: cli.Choice{Options: []string{"line", "table", "json"}},
-	}
+	})}
 	c.Flags.BoolVar(&c.detailed, "detailed", false, "show all tags")
 	c.Flags.StringVar(&c.datacenter, "datacenter", "", "list only members in the datacenter `NAME`")
 	c.Flags.StringVar(&c.filter, "filter", "", "filter `EXPRESSION`; uses HTTP")
 	c.onlyHTTP("filter")
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: line (the default over RPC), table (the default over HTTP) or json")
+	c.FormatFlagOf(cli.Choice{Options: []string{"line", "table", "json"}}, "line (the default over RPC), table (the default over HTTP) or json")
 	c.Flags.Var(&c.role, "role", "list only members whose role tag matches `REGEXP`: consul for servers, node for clients")
 	c.Flags.StringVar(&c.segment, "segment", "", "list only servers and members of the network segment `NAME`")
 	c.Flags.Var(&c.status, "status", "list only members whose status matches `REGEXP`: alive, leaving, left or failed")
@@ -80,11 +76,11 @@ func (c *membersCommand) Run(args []string) int {
 		return cli.ExitNoMatch
 	}
 	slices.SortFunc(members, func(a, b agentrpc.Member) int { return cmp.Compare(a.Name, b.Name) })
-	format := c.format.Word
-	if _, overHTTP := agent.(httpAgent); format == "" && overHTTP {
-		format = "table"
+	text := membersLines
+	if _, overHTTP := agent.(httpAgent); c.Format.Word == "table" || c.Format.Word == "" && overHTTP {
+		text = membersTable
 	}
-	c.UI.Output(c.list(members, format))
+	c.Show(membersJSON(members), text(members, c.detailed))
 	return 0
 }
 
@@ -93,17 +89,6 @@ func (c *membersCommand) wanted(m agentrpc.Member) bool {
 	return c.status.Matches(m.Status) && c.role.Matches(m.Tags["role"]) &&
 		(c.datacenter == "" || m.Tags["dc"] == c.datacenter) &&
 		(c.segment == "" || c.segment == api.AllSegments || m.Tags["role"] == "consul" || m.Tags["segment"] == c.segment)
-}
-
-func (c *membersCommand) list(members []agentrpc.Member, format string) string {
-	switch format {
-	case "json":
-		return membersJSON(members)
-	case "table":
-		return membersTable(members, c.detailed)
-	default:
-		return membersLines(members, c.detailed)
-	}
 }
 
 // membersLines formats a line for each member: name, address, status and tags.
@@ -173,25 +158,25 @@ func memberAddr(m agentrpc.Member) string {
 	return net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port)))
 }
 
-// membersJSON formats the members with the field names of the HTTP API. The status is a
-// word, where the HTTP API has a number.
-func membersJSON(members []agentrpc.Member) string {
-	type member struct {
-		Name                                  string
-		Addr                                  string
-		Port                                  uint16
-		Tags                                  map[string]string
-		Status                                string
-		ProtocolMin, ProtocolMax, ProtocolCur uint8
-		DelegateMin, DelegateMax, DelegateCur uint8
-	}
-	list := make([]member, len(members))
+// shownMember has the field names of the HTTP API. The status is a word, where the HTTP API has a number.
+type shownMember struct {
+	Name                                  string
+	Addr                                  string
+	Port                                  uint16
+	Tags                                  map[string]string
+	Status                                string
+	ProtocolMin, ProtocolMax, ProtocolCur uint8
+	DelegateMin, DelegateMax, DelegateCur uint8
+}
+
+func membersJSON(members []agentrpc.Member) []shownMember {
+	list := make([]shownMember, len(members))
 	for i, m := range members {
-		list[i] = member{
+		list[i] = shownMember{
 			Name: m.Name, Addr: m.Addr.String(), Port: m.Port, Tags: m.Tags, Status: m.Status,
 			ProtocolMin: m.ProtocolMin, ProtocolMax: m.ProtocolMax, ProtocolCur: m.ProtocolCur,
 			DelegateMin: m.DelegateMin, DelegateMax: m.DelegateMax, DelegateCur: m.DelegateCur,
 		}
 	}
-	return cli.ToJSON(list)
+	return list
 }

@@ -4,6 +4,7 @@ import (
 	"net"
 	"testing"
 
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
 
@@ -143,7 +144,7 @@ func TestMembersJSON(t *testing.T) {
       "DelegateCur": 0
    }
 ]`
-	if got := membersJSON([]agentrpc.Member{client}); got != want {
+	if got := cli.ToJSON(membersJSON([]agentrpc.Member{client})); got != want {
 		t.Errorf("membersJSON() =\n%s\nwant\n%s", got, want)
 	}
 }

@@ -32,16 +32,14 @@ const servicesTimeout = 3 * time.Second
 // statusCommand shows what is wrong with a datacenter.
 type statusCommand struct {
 	cli.HTTPCommand
-	format   cli.Choice
 	detailed bool
 }
 
 func newStatusCommand(ui cli.UI) cli.Command {
-	c := &statusCommand{
-		HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
-			Name:    "status",
-			Summary: "Show the cluster's problems and their remedies",
-			About: `
+	c := &statusCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+		Name:    "status",
+		Summary: "Show the cluster's problems and their remedies",
+		About: `
 Shows the leader, the failure tolerance, versions, the last backup, and the
 problems of all agents, grouped by cause with the worst first. Requires
 operator:read. Without a leader, it shows what the queried agent can find out.
@@ -50,15 +48,13 @@ Exits with 0 if there are no problems, 1 for warnings, 2 for critical problems,
 and 3 if the status cannot be read. It also counts the services that are down,
 which do not affect the exit code: see "consul health". Advice about recent
 errors and risky settings does not affect it either.`,
-			Example: `
+		Example: `
 $ consul status
 
 $ consul status -datacenter=dc2 -format=json`,
-		}),
-		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
-	}
+	})}
 	c.DatacenterFlag()
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.FormatFlag()
 	c.Flags.BoolVar(&c.detailed, "detailed", false, "list up to 100 entries for each cause, each with its own remedy")
 	return c
 }
@@ -84,9 +80,7 @@ func (c *statusCommand) Run(args []string) int {
 		}
 		return exitUnknown
 	}
-	if c.format.Word == "json" {
-		c.UI.Output(cli.ToJSON(status))
-	} else {
+	if !c.ShowJSON(status) {
 		c.UI.Output(statusText(status, c.services(status), c.detailed, time.Now()))
 	}
 	switch status.Health {

@@ -36,11 +36,6 @@ type command struct{ cli.HTTPCommand }
 
 func newCommand(ui cli.UI, usage cli.Usage) command { return command{cli.NewHTTPCommand(ui, usage)} }
 
-func (c *command) formatFlag(format *cli.Choice) {
-	*format = cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}}
-	c.Flags.Var(format, "format", "output `format`: pretty or json")
-}
-
 // requestFailed is RequestFailed without the status code for errors that explain themselves.
 func (c *command) requestFailed(doing string, err error) int {
 	switch response, _ := errors.AsType[api.StatusError](err); response.Code {

@@ -103,10 +103,7 @@ func hasOnlyLoopbackServers(encoded string) bool {
 	})
 }
 
-type tokenListCommand struct {
-	command
-	format cli.Choice
-}
+type tokenListCommand struct{ command }
 
 func newTokenListCommand(ui cli.UI) cli.Command {
 	c := &tokenListCommand{command: newCommand(ui, cli.Usage{
@@ -118,7 +115,7 @@ $ consul join-token list
 ID            Type    Status   Uses  Expires               Description
 n4kq7xw2bdfe  server  used up  2/2   2027-01-04T10:00:00Z  rack 2`,
 	})}
-	c.formatFlag(&c.format)
+	c.FormatFlag()
 	return c
 }
 
@@ -132,8 +129,7 @@ func (c *tokenListCommand) Run(args []string) int {
 	switch _, err := agent.Raw().Query(tokensPath, &tokens, nil); {
 	case err != nil:
 		return c.requestFailed("listing join tokens", err)
-	case c.format.Word == "json":
-		c.UI.Output(cli.ToJSON(tokens))
+	case c.ShowJSON(tokens):
 	case len(tokens) == 0:
 		c.UI.Warn("There are no join tokens.")
 	default:

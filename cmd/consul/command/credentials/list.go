@@ -21,10 +21,7 @@ $ consul credentials list`,
 	})
 }
 
-type listCommand struct {
-	command
-	format cli.Choice
-}
+type listCommand struct{ command }
 
 func newListCommand(ui cli.UI) cli.Command {
 	c := &listCommand{command: newCommand(ui, cli.Usage{
@@ -36,7 +33,7 @@ current keys. It prints no secrets, and requires acl:read.`,
 		Example: `
 $ consul credentials list`,
 	})}
-	c.formatFlag(&c.format)
+	c.FormatFlag()
 	return c
 }
 
@@ -50,8 +47,7 @@ func (c *listCommand) Run(args []string) int {
 	switch _, err := agent.Raw().Query(credentialsPath, &status, nil); {
 	case err != nil:
 		return c.requestFailed("listing credentials", err)
-	case c.format.Word == "json":
-		c.UI.Output(cli.ToJSON(status))
+	case c.ShowJSON(status):
 	default:
 		c.UI.Output(formatStatus(&status))
 	}

@@ -29,9 +29,9 @@ const (
 // connectTopCommand shows the traffic between services.
 type connectTopCommand struct {
 	cli.HTTPCommand
-	format, order cli.Choice
-	window        time.Duration
-	once          bool
+	order  cli.Choice
+	window time.Duration
+	once   bool
 }
 
 func newConnectTopCommand(ui cli.UI) cli.Command {
@@ -55,7 +55,7 @@ checkout  tax     12 req/s   100%    0       1.2 ms  2.5 ms  4 ms    2m10s
 web       api     140 req/s  0%      0       3.1 ms  12 ms   31 ms`,
 	})}
 	c.DatacenterFlag()
-	formatFlag(&c.HTTPCommand, &c.format)
+	c.FormatFlag()
 	c.order = cli.Choice{Word: "errors", Options: []string{"errors", "rate", "denied", "latency", "bytes", "name"}}
 	c.Flags.Var(&c.order, "sort", "sort by `COLUMN`: errors, rate, denied, latency (p99), bytes or name")
 	c.Flags.DurationVar(&c.window, "window", time.Minute, "`DURATION` that the figures cover, at most 1h")
@@ -84,8 +84,7 @@ func (c *connectTopCommand) Run(args []string) int {
 	switch {
 	case err != nil:
 		return c.RequestFailed("reading the traffic figures", err)
-	case c.format.Word == "json":
-		c.UI.Output(cli.ToJSON(view.Traffic))
+	case c.ShowJSON(view.Traffic):
 		if view.filtered {
 			c.UI.Warn(filteredNote)
 		}

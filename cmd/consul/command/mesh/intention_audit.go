@@ -20,7 +20,6 @@ import (
 // intentionAuditCommand compares the intentions with the measured traffic.
 type intentionAuditCommand struct {
 	cli.HTTPCommand
-	format             cli.Choice
 	write, autoApprove bool
 }
 
@@ -51,7 +50,7 @@ Default deny would break 1 seen connection.
 To create the missing intentions, add -write.`,
 	})}
 	c.DatacenterFlag()
-	formatFlag(&c.HTTPCommand, &c.format)
+	c.FormatFlag()
 	c.Flags.BoolVar(&c.write, "write", false, "create the missing intentions, after a confirmation")
 	c.Flags.BoolVar(&c.autoApprove, "auto-approve", false, "with -write, skip the confirmation")
 	return c
@@ -60,7 +59,7 @@ To create the missing intentions, add -write.`,
 // Run implements cli.Command.
 func (c *intentionAuditCommand) Run(args []string) int {
 	_, ok := c.Parse(args, 0, 0)
-	asJSON := c.format.Word == "json"
+	asJSON := c.WantsJSON()
 	switch {
 	case !ok:
 		return 1
@@ -92,12 +91,10 @@ func (c *intentionAuditCommand) Run(args []string) int {
 		}
 		results = intentionaudit.Write(store, intentionaudit.Connections(report.Missing))
 	}
-	if asJSON {
-		c.UI.Output(cli.ToJSON(struct {
-			*intentionaudit.Report
-			Results []intentionaudit.Result `json:",omitempty"`
-		}{report, results}))
-	}
+	c.ShowJSON(struct {
+		*intentionaudit.Report
+		Results []intentionaudit.Result `json:",omitempty"`
+	}{report, results})
 	return c.reportResults(results, !asJSON)
 }
 

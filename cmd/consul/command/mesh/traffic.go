@@ -68,9 +68,3 @@ func (c *trafficClient) traffic(ctx context.Context) (s trafficrpc.Traffic, err 
 	}
 	return s, err
 }
-
-// formatFlag adds -format to a command.
-func formatFlag(c *cli.HTTPCommand, format *cli.Choice) {
-	*format = cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}}
-	c.Flags.Var(format, "format", "output `FORMAT`: pretty or json")
-}

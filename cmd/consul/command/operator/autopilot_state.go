@@ -14,29 +14,23 @@ import (
 )
 
 // autopilotStateCommand shows the health of the servers, as the leader sees it.
-type autopilotStateCommand struct {
-	cli.HTTPCommand
-	format cli.Choice
-}
+type autopilotStateCommand struct{ cli.HTTPCommand }
 
 func newAutopilotStateCommand(ui cli.UI) cli.Command {
-	c := &autopilotStateCommand{
-		HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
-			Name:    "operator autopilot state",
-			Summary: "Show the health of the servers",
-			About: `
+	c := &autopilotStateCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+		Name:    "operator autopilot state",
+		Summary: "Show the health of the servers",
+		About: `
 Shows the leader's view of the servers: whether each is healthy and since
 when, its last log index, and how many servers can fail before the cluster
 loses its quorum.`,
-			Example: `
+		Example: `
 $ consul operator autopilot state
 
 $ consul operator autopilot state -format=json`,
-		}),
-		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
-	}
+	})}
 	c.ServerFlags()
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.FormatFlag()
 	return c
 }
 
@@ -58,11 +52,7 @@ func (c *autopilotStateCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("Error querying Autopilot state: %s", c.HTTP.Explain(err))
 	}
-	if c.format.Word == "json" {
-		c.UI.Output(cli.ToJSON(state))
-	} else {
-		c.UI.Output(autopilotStateText(state, reasons))
-	}
+	c.Show(state, autopilotStateText(state, reasons))
 	return 0
 }
 

@@ -24,22 +24,15 @@ $ consul operator feature list`,
 }
 
 // featureCommand holds the flags and the output format that the subcommands share.
-type featureCommand struct {
-	cli.HTTPCommand
-	format cli.Choice
-}
+type featureCommand struct{ cli.HTTPCommand }
 
 func (c *featureCommand) init(ui cli.UI, usage cli.Usage) {
-	c.HTTPCommand, c.format = cli.NewHTTPCommand(ui, usage), cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}}
+	c.HTTPCommand = cli.NewHTTPCommand(ui, usage)
 	c.ServerFlags()
-	c.Flags.Var(&c.format, "format", "output `format`: pretty or json")
+	c.FormatFlag()
 }
 
 func (c *featureCommand) print(gates ...api.FeatureGate) int {
-	if c.format.Word == "json" {
-		c.UI.Output(cli.ToJSON(gates))
-		return 0
-	}
 	rows := [][]string{{"Name", "Stage", "Desired", "Effective", "Eligible", "Source", "Reason", "Min Version", "Policy Index", "Status Index"}}
 	for _, g := range gates {
 		rows = append(rows, []string{
@@ -49,7 +42,7 @@ func (c *featureCommand) print(gates ...api.FeatureGate) int {
 			strconv.FormatUint(g.PolicyIndex, 10), strconv.FormatUint(g.StatusIndex, 10),
 		})
 	}
-	c.UI.Output(cli.Align(rows))
+	c.Show(gates, cli.Align(rows))
 	return 0
 }
 

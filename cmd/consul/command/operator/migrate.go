@@ -33,17 +33,15 @@ const (
 // migrateCheckCommand says what a cluster of Consul uses that this program lacks or does differently.
 type migrateCheckCommand struct {
 	cli.HTTPCommand
-	format  cli.Choice
 	ignored string
 }
 
 func newMigrateCheckCommand(ui cli.UI) cli.Command {
-	c := &migrateCheckCommand{
-		HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
-			Name:     "operator migrate check",
-			Operands: "[ADDR]",
-			Summary:  "Check whether a Consul cluster can be migrated",
-			About: `
+	c := &migrateCheckCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+		Name:     "operator migrate check",
+		Operands: "[ADDR]",
+		Summary:  "Check whether a Consul cluster can be migrated",
+		About: `
 Inspects a running cluster through the HTTP API at ADDR, and lists the
 features in use that actor-consul lacks or implements differently, the effect
 of each, and what to do before migrating. The command makes no changes.
@@ -51,7 +49,7 @@ of each, and what to do before migrating. The command makes no changes.
 The exit status is 0 if nothing blocks the migration, 2 if something does, 3
 if the token lacks permission for a complete check, and 1 if the agent does
 not respond.`,
-			Example: `
+		Example: `
 $ consul operator migrate check -token-file=management.token 10.0.0.1:8500
 Consul 1.16.1, datacenter dc1
 
@@ -60,10 +58,8 @@ Blockers:
     Effect: not supported: ...
     Action: move each to a separate cluster
 ...`,
-		}),
-		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
-	}
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	})}
+	c.FormatFlag()
 	const ignored = "ignored: the check covers the whole cluster"
 	c.Flags.StringVar(&c.ignored, "namespace", "", ignored)
 	c.Flags.StringVar(&c.ignored, "partition", "", ignored)
@@ -85,11 +81,7 @@ func (c *migrateCheckCommand) Run(args []string) int {
 	if err != nil {
 		return c.RequestFailed("checking the cluster", err)
 	}
-	if c.format.Word == "json" {
-		c.UI.Output(cli.ToJSON(report))
-	} else {
-		c.UI.Output(migrationText(report))
-	}
+	c.Show(report, migrationText(report))
 	switch {
 	case report.Has(migration.Blocks):
 		return exitBlocked
@@ -135,18 +127,14 @@ func migrationText(r *migration.Report) string {
 }
 
 // migrateRehearseCommand reports what a migration by snapshot would lose.
-type migrateRehearseCommand struct {
-	cli.HTTPCommand
-	format cli.Choice
-}
+type migrateRehearseCommand struct{ cli.HTTPCommand }
 
 func newMigrateRehearseCommand(ui cli.UI) cli.Command {
-	c := &migrateRehearseCommand{
-		HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
-			Name:     "operator migrate rehearse",
-			Operands: "[ADDR]",
-			Summary:  "Check whether a Consul snapshot restores without loss",
-			About: `
+	c := &migrateRehearseCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+		Name:     "operator migrate rehearse",
+		Operands: "[ADDR]",
+		Summary:  "Check whether a Consul snapshot restores without loss",
+		About: `
 Saves a snapshot of the cluster at ADDR, restores it in this process's memory,
 and compares the two through the HTTP API. It also lists the record types and
 fields in the snapshot that actor-consul does not know, and the objects that
@@ -157,12 +145,10 @@ ACLs, use a management token.
 The exit status is 0 if nothing would be lost, 2 if something would, 3 if the
 comparison is incomplete, 4 if something would be lost only on new machines,
 and 1 if no snapshot could be saved.`,
-			Example: `
+		Example: `
 $ consul operator migrate rehearse -token-file=management.token 10.0.0.1:8500`,
-		}),
-		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
-	}
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	})}
+	c.FormatFlag()
 	return c
 }
 
@@ -186,10 +172,7 @@ func (c *migrateRehearseCommand) Run(args []string) int {
 		return c.RequestFailed("rehearsing the migration", err)
 	}
 	text, status := verdictText(verdict)
-	if c.format.Word == "json" {
-		text = cli.ToJSON(verdict)
-	}
-	c.UI.Output(text)
+	c.Show(verdict, text)
 	return status
 }
 

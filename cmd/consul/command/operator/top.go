@@ -14,17 +14,13 @@ import (
 )
 
 // topCommand shows the heaviest clients and the largest data.
-type topCommand struct {
-	cli.HTTPCommand
-	format cli.Choice
-}
+type topCommand struct{ cli.HTTPCommand }
 
 func newTopCommand(ui cli.UI) cli.Command {
-	c := &topCommand{
-		HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
-			Name:    "operator top",
-			Summary: "Show the heaviest clients and the largest data",
-			About: `
+	c := &topCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
+		Name:    "operator top",
+		Summary: "Show the heaviest clients and the largest data",
+		About: `
 Shows the tokens, addresses and routes that caused the most work in the last
 30 to 60 seconds, the largest key prefixes and services, and the fullest
 quotas. Requires operator:read, and works without a leader.
@@ -32,15 +28,13 @@ quotas. Requires operator:read, and works without a leader.
 The figures cover all servers and the queried agent. A forwarded request is
 counted at each of them that handles it, but not for the address of a server
 that forwards it. Cost is an estimate of CPU time.`,
-			Example: `
+		Example: `
 $ consul operator top
 
 $ consul operator top -datacenter=dc2 -format=json`,
-		}),
-		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
-	}
+	})}
 	c.DatacenterFlag()
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.FormatFlag()
 	return c
 }
 
@@ -58,11 +52,7 @@ func (c *topCommand) Run(args []string) int {
 		}
 		return c.RequestFailed("fetching top usage", err)
 	}
-	if c.format.Word == "json" {
-		c.UI.Output(cli.ToJSON(top))
-	} else {
-		c.UI.Output(topText(top))
-	}
+	c.Show(top, topText(top))
 	for _, warning := range top.Warnings() {
 		c.UI.Warn(cli.Printable(warning))
 	}

@@ -23,14 +23,14 @@ db
 web`,
 	})}
 	c.nameFlag()
-	c.formatFlag()
+	c.FormatFlag()
 	return c
 }
 
 // Run implements cli.Command.
 func (c *peeringExportedCommand) Run(args []string) int {
 	agent, _, ok := c.ParseAndConnect(args, 0, 0)
-	if !ok || !c.given("name", c.name) || !c.checkFormat() {
+	if !ok || !c.given("name", c.name) {
 		return 1
 	}
 	p, _, err := agent.Peerings().Read(context.Background(), c.name, c.Query())
@@ -39,8 +39,7 @@ func (c *peeringExportedCommand) Run(args []string) int {
 		return c.RequestFailed("reading peering", err)
 	case p == nil:
 		return c.Failed("No peering with name %s found.", c.name)
-	case c.format == "json":
-		c.UI.Output(cli.ToJSON(append([]string{}, p.StreamStatus.ExportedServices...)))
+	case c.ShowJSON(p.StreamStatus.ExportedServices):
 	default:
 		for _, name := range p.StreamStatus.ExportedServices {
 			c.UI.Output(cli.Printable(name))

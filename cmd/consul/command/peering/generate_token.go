@@ -29,7 +29,7 @@ $ consul peering generate-token -name=west
 eyJDQSI6...`,
 	})}
 	c.nameFlag()
-	c.formatFlag()
+	c.FormatFlag()
 	c.Flags.Var(&c.meta, "meta", "add the metadata `KEY=VALUE`; can be repeated")
 	c.Flags.StringVar(&c.addresses, "server-external-addresses", "", "comma-separated `ADDRESSES` for the other cluster to connect to, such as load balancers")
 	return c
@@ -38,7 +38,7 @@ eyJDQSI6...`,
 // Run implements cli.Command.
 func (c *peeringGenerateTokenCommand) Run(args []string) int {
 	agent, _, ok := c.ParseAndConnect(args, 0, 0)
-	if !ok || !c.given("name", c.name) || !c.checkFormat() {
+	if !ok || !c.given("name", c.name) {
 		return 1
 	}
 	request := api.PeeringGenerateTokenRequest{PeerName: c.name, Meta: c.meta}
@@ -49,8 +49,7 @@ func (c *peeringGenerateTokenCommand) Run(args []string) int {
 	switch {
 	case err != nil:
 		return c.RequestFailed("generating peering token for "+c.name, err)
-	case c.format == "json":
-		c.UI.Output(cli.ToJSON(reply))
+	case c.ShowJSON(reply):
 	default:
 		c.UI.Output(cli.Printable(reply.PeeringToken))
 	}

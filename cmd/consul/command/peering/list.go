@@ -25,14 +25,14 @@ $ consul peering list
 Name  State   Imported Svcs  Exported Svcs  Meta
 west  ACTIVE  2              1              env=test`,
 	})}
-	c.formatFlag()
+	c.FormatFlag()
 	return c
 }
 
 // Run implements cli.Command.
 func (c *peeringListCommand) Run(args []string) int {
 	agent, _, ok := c.ParseAndConnect(args, 0, 0)
-	if !ok || !c.checkFormat() {
+	if !ok {
 		return 1
 	}
 	all, _, err := agent.Peerings().List(context.Background(), c.Query())
@@ -41,8 +41,7 @@ func (c *peeringListCommand) Run(args []string) int {
 	}
 	slices.SortFunc(all, func(a, b *api.Peering) int { return cmp.Compare(a.Name, b.Name) })
 	switch {
-	case c.format == "json":
-		c.UI.Output(cli.ToJSON(all))
+	case c.ShowJSON(all):
 	case len(all) == 0:
 		c.UI.Output("There are no peering connections.")
 	default:

@@ -2,7 +2,6 @@ package peering
 
 import (
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/consul/api"
@@ -28,7 +27,7 @@ west  ACTIVE  2              1              env=test`,
 // peeringCommand is what the commands about one peering have in common.
 type peeringCommand struct {
 	cli.HTTPCommand
-	name, format string
+	name string
 }
 
 func newPeeringBase(ui cli.UI, u cli.Usage) peeringCommand {
@@ -39,26 +38,12 @@ func (c *peeringCommand) nameFlag() {
 	c.Flags.StringVar(&c.name, "name", "", "`NAME` of the peering (required)")
 }
 
-func (c *peeringCommand) formatFlag() {
-	c.Flags.StringVar(&c.format, "format", "pretty", "output `FORMAT`: pretty or json")
-}
-
 // given reports whether a flag has a value. If not, it prints the error.
 func (c *peeringCommand) given(flag, value string) bool {
 	if value == "" {
 		c.Failed("Missing the required -%s flag", flag)
 	}
 	return value != ""
-}
-
-// checkFormat reports whether the format is known. If not, it prints the error.
-func (c *peeringCommand) checkFormat() bool {
-	c.format = strings.ToLower(c.format)
-	if c.format != "pretty" && c.format != "json" {
-		c.Failed("Invalid format, valid formats are {json|pretty}")
-		return false
-	}
-	return true
 }
 
 // explanations returns why the peerings have their states, by name. It has none for those that simply work, and none at all if the agent

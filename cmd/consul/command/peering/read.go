@@ -34,14 +34,14 @@ State:        ACTIVE
 ...`,
 	})}
 	c.nameFlag()
-	c.formatFlag()
+	c.FormatFlag()
 	return c
 }
 
 // Run implements cli.Command.
 func (c *peeringReadCommand) Run(args []string) int {
 	agent, _, ok := c.ParseAndConnect(args, 0, 0)
-	if !ok || !c.given("name", c.name) || !c.checkFormat() {
+	if !ok || !c.given("name", c.name) {
 		return 1
 	}
 	p, _, err := agent.Peerings().Read(context.Background(), c.name, c.Query())
@@ -50,8 +50,7 @@ func (c *peeringReadCommand) Run(args []string) int {
 		return c.RequestFailed("reading peering", err)
 	case p == nil:
 		return c.Failed("No peering with name %s found.", c.name)
-	case c.format == "json":
-		c.UI.Output(cli.ToJSON(p))
+	case c.ShowJSON(p):
 	default:
 		c.UI.Output(formatPeering(p, c.explanations()[p.Name]))
 	}

@@ -26,22 +26,20 @@ type snapshotInspectCommand struct {
 	opener     *Opener
 	keyDetails bool
 	keys       archive.KeyOptions
-	format     cli.Choice
 }
 
 func newSnapshotInspectCommand(ui cli.UI) cli.Command {
-	c := &snapshotInspectCommand{
-		Base: cli.NewBase(ui, cli.Usage{
-			Name:     "snapshot inspect",
-			Operands: "FILE",
-			Summary:  "Verify and summarize a snapshot",
-			About: `
+	c := &snapshotInspectCommand{Base: cli.NewBase(ui, cli.Usage{
+		Name:     "snapshot inspect",
+		Operands: "FILE",
+		Summary:  "Verify and summarize a snapshot",
+		About: `
 Verifies a snapshot, and shows its Raft index and the count and size of each
 record type. FILE is an archive from "consul snapshot save", - for standard
 input, or a server's own state.bin with its meta.json in the same directory.
 No agent is required. It also lists the record types, config entry kinds and
 fields that a restore would drop or ignore, such as a newer Consul's fields.`,
-			Example: `
+		Example: `
 $ consul snapshot inspect backup.snap
  ID           2-13-1602222343947
  Size         5141
@@ -55,11 +53,9 @@ $ consul snapshot inspect backup.snap
  ...
 
 $ consul snapshot inspect -kvdetails -kvdepth=3 -kvfilter=vault/ backup.snap`,
-		}),
-		format: cli.Choice{Word: "pretty", Options: []string{"pretty", "json"}},
-	}
+	})}
 	c.opener = NewOpener(&c.Base)
-	c.Flags.Var(&c.format, "format", "output `FORMAT`: pretty or json")
+	c.FormatFlag()
 	c.Flags.BoolVar(&c.keyDetails, "kvdetails", false, "show the space used by each KV prefix")
 	c.Flags.IntVar(&c.keys.Depth, "kvdepth", 2, "with -kvdetails, group keys by their first `N` path segments")
 	c.Flags.StringVar(&c.keys.Prefix, "kvfilter", "", "with -kvdetails, include only keys with this `PREFIX`")
@@ -80,11 +76,7 @@ func (c *snapshotInspectCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("Error reading snapshot: %s", withRemedy(err))
 	}
-	if c.format.Word == "json" {
-		c.UI.Output(cli.ToJSON(report))
-	} else {
-		c.UI.Output(report.table() + lossesText(report.Losses))
-	}
+	c.Show(report, report.table()+lossesText(report.Losses))
 	return 0
 }
 
