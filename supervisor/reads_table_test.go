@@ -36,14 +36,34 @@ var (
 	// failsInFixture has an error status in this cluster, which must be the same on every agent.
 	failsInFixture = anyOf(`/v1/agent/health/service/`, `/v1/coordinate/node/`, `/v1/internal/ui/metrics-proxy/`, `/v1/operator/keyring`, `consul keyring`)
 
-	// notListing matches the commands that change something, run until they are stopped, or need more than an agent.
+	// notListing matches the commands that change or create something, or run a program.
 	notListing = anyOf(
 		`.* (create|delete|update|clone|write|put|import|revoke|remove|rotate|set|init|register|deregister)\b`,
-		`(agent|apply|debug|diff|event|exec|export|force-leave|join|keygen|leave|lock|login|logout|monitor|reload|rtt|validate|version|watch|services export)$`,
-		`acl bootstrap`, `actors (restart|trace)`, `connect (envoy|expose|proxy|redirect-traffic)$`, `operator (migrate|ok-to-stop|raft recover|raft transfer-leader)`,
-		`peering (establish|generate-token)`, `snapshot `, `troubleshoot `,
+		`(agent|apply|debug|event|exec|export|force-leave|join|keygen|leave|lock|login|logout|reload|services export)$`,
+		`acl bootstrap`, `actors restart`, `connect (envoy|expose|proxy|redirect-traffic)$`, `operator raft (recover|transfer-leader)`,
+		`peering (establish|generate-token)`, `snapshot (activate|agent|restore|save)`,
+	)
+	// notPlainRead matches the commands that show something, but run until they are stopped, or depend on more than an agent's data.
+	notPlainRead = anyOf(
+		`(diff|monitor|rtt|validate|version|watch)$`, `actors trace`, `operator (migrate|ok-to-stop)`, `snapshot `, `troubleshoot `,
 	)
 )
+
+// withoutFormat gives the reason for each command that shows something, but lacks -format=json.
+var withoutFormat = map[string]string{
+	"monitor":             "it has -log-json, like the agent and Consul",
+	"watch":               "it prints only JSON, in Consul's layout, or its handler's output",
+	"snapshot decode":     "it prints only JSON, one record per line",
+	"validate":            "its result is the exit status",
+	"operator ok-to-stop": "its result is the exit status",
+}
+
+// notRunAsJSON gives the reason for each command that has -format=json, but that TestJSONOutput cannot run.
+var notRunAsJSON = map[string]string{
+	"actors trace":           "it streams one value per line",
+	"troubleshoot proxy":     "it needs a proxy; TestTroubleshootJSON runs it",
+	"troubleshoot upstreams": "it needs a proxy; TestTroubleshootJSON runs it",
+}
 
 // commandArguments holds the arguments of the listing commands that need any. Each string is one run.
 var commandArguments = map[string][]string{
@@ -56,19 +76,23 @@ var commandArguments = map[string][]string{
 	"acl templated-policy read":    {"-name=builtin/dns"},
 	"acl token read":               {"-accessor-id={victim-token}"},
 	"catalog nodes":                {"", "-service=victim"},
-	"catalog services":             {"", "-node=victim-node"},
+	"catalog services":             {"", "-node=victim-node", "-tags"},
 	"config list":                  {"-kind=service-defaults"},
 	"config read":                  {"-kind=service-defaults -name=victim"},
+	"diff":                         {"{directory}"},
 	"health":                       {"consul"},
 	"intention check":              {"victim-client victim"},
 	"intention get":                {"victim-client victim"},
 	"intention match":              {"victim"},
 	"keyring":                      {"-list"},
-	"kv get":                       {"victim/key", "-keys", "-recurse"},
 	"kv history":                   {"victim/key"},
+	"kv get":                       {"victim/key", "-keys", "-recurse", "-keys -recurse"},
 	"operator feature get":         {"localized-dns"},
 	"peering exported-services":    {"-name=victim-peer"},
 	"peering read":                 {"-name=victim-peer"},
+	"rtt":                          {"victim-gateways victim-gateways"},
+	"snapshot inspect":             {"{snapshot}"},
+	"troubleshoot ports":           {"-host=127.0.0.1 -ports={http-port}"},
 }
 
 // readGrants are the rules from which each read's token is built. The widest ones come first, so that they are dropped first.
@@ -99,7 +123,7 @@ func (r *readRow) is(class *regexp.Regexp) bool { return class.MatchString(r.Str
 
 func (r *readRow) isPage() bool { return strings.HasPrefix(r.path, "/ui/") }
 
-// readRows takes the routes and pages from the permission matrix, and the commands from their reference. Other tests keep both complete.
+// readRows takes the routes and pages from the permission matrix, which another test keeps complete.
 func readRows(t *testing.T) (rows []*readRow) {
 	for _, row := range matrixRows(t) {
 		switch path, isRoute := strings.CutPrefix(row.entry, "GET "); {
@@ -109,6 +133,11 @@ func readRows(t *testing.T) (rows []*readRow) {
 			rows = append(rows, &readRow{path: uiPath(row.rest)})
 		}
 	}
+	return append(rows, slices.DeleteFunc(commandRows(t), func(r *readRow) bool { return notPlainRead.MatchString(r.command) })...)
+}
+
+// commandRows returns the runs of each command that shows something. It takes the commands from their reference, which is generated.
+func commandRows(t *testing.T) (rows []*readRow) {
 	reference, err := os.ReadFile("../docs/reference/commands.md")
 	agenttest.Check(t, err)
 	for _, m := range regexp.MustCompile("(?m)^\\| `([a-z][a-z -]*)`").FindAllStringSubmatch(string(reference), -1) {

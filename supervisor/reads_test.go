@@ -224,7 +224,7 @@ func (c *readsCluster) chooseTokens(t *testing.T) {
 	}
 	for _, row := range c.rows {
 		if row.command != "" && c.commands[row.command] == nil {
-			t.Fatalf("add the package of `%s` to TestReadsOnEveryAgent, or the command to notListing", row)
+			t.Fatalf("add the package of `%s` to reads_commands_test.go, or the command to notListing", row)
 		}
 		grants := readGrants
 		c.expect(t, row, c.server, "", c.tokenWith(t, grants), func(got readResult) string {

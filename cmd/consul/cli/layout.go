@@ -105,3 +105,12 @@ func ToJSON(v any) string {
 	}
 	return strings.TrimSuffix(b.String(), "\n")
 }
+
+// Lines formats one printable line for each item.
+func Lines[T any](items []T, line func(T) string) string {
+	lines := make([]string, len(items))
+	for i, item := range items {
+		lines[i] = Printable(line(item))
+	}
+	return strings.Join(lines, "\n")
+}

@@ -13,7 +13,7 @@ type Report struct {
 // UpstreamReport describes one upstream.
 type UpstreamReport struct {
 	ID, Protocol string
-	Addresses    []string // its virtual addresses at a transparent proxy; empty if it has a listener
+	Addresses    []string `json:",omitempty"` // its virtual addresses at a transparent proxy; empty if it has a listener
 	Targets      []TargetReport
 }
 
@@ -21,7 +21,7 @@ type UpstreamReport struct {
 type TargetReport struct {
 	Service, Peer, SNI  string
 	Registered, Healthy int
-	Tried               []Probe
+	Tried               []Probe `json:",omitempty"`
 }
 
 // Probe is the result of a test handshake with one instance.

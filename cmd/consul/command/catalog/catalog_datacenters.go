@@ -18,6 +18,7 @@ dc1
 dc2`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag()
 	return c
 }
 
@@ -31,8 +32,6 @@ func (c *catalogDatacentersCommand) Run(args []string) int {
 	if err != nil {
 		return c.RequestFailed("listing datacenters", err)
 	}
-	for _, name := range names {
-		c.UI.Output(cli.Printable(name))
-	}
+	c.Show(names, cli.Lines(names, func(name string) string { return name }))
 	return 0
 }

@@ -31,6 +31,7 @@ web-1  1b662d97  10.4.5.3  dc1
 $ consul catalog nodes -service=web -near=_agent -detailed`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag("detailed")
 	c.Flags.BoolVar(&c.detailed, "detailed", false, "show full IDs, tagged addresses and metadata")
 	c.Flags.StringVar(&c.filter, "filter", "", "filter `EXPRESSION`, such as 'Meta.rack == r1'")
 	c.Flags.StringVar(&c.near, "near", "", "sort by round-trip time from the node `NAME`; _agent means the agent's node")
@@ -50,9 +51,10 @@ func (c *catalogNodesCommand) Run(args []string) int {
 		return c.RequestFailed("listing nodes", err)
 	}
 	if len(nodes) == 0 {
+		c.ShowJSON(nodes)
 		return nothingMatches(&c.HTTPCommand, "nodes")
 	}
-	c.UI.Output(nodeTable(nodes, c.detailed))
+	c.Show(nodes, nodeTable(nodes, c.detailed))
 	return 0
 }
 

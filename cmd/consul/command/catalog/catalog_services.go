@@ -34,6 +34,7 @@ $ consul catalog services -node=web-1 -tags
 web      blue,v1`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag()
 	c.Flags.StringVar(&c.node, "node", "", "list only services on the node `NAME_OR_ID`")
 	c.Flags.Var(&c.meta, "node-meta", "list only services on nodes with the metadata `KEY=VALUE`; can be repeated")
 	c.Flags.BoolVar(&c.tags, "tags", false, "show each service's tags")
@@ -50,10 +51,14 @@ func (c *catalogServicesCommand) Run(args []string) int {
 	if err != nil {
 		return c.RequestFailed("listing services", err)
 	}
+	if text := serviceLines(services, c.tags); c.tags {
+		c.Show(services, text)
+	} else {
+		c.Show(slices.Sorted(maps.Keys(services)), text)
+	}
 	if len(services) == 0 {
 		return nothingMatches(&c.HTTPCommand, "services")
 	}
-	c.UI.Output(serviceLines(services, c.tags))
 	return 0
 }
 
@@ -67,13 +72,13 @@ func (c *catalogServicesCommand) services(catalog *api.Catalog) (map[string][]st
 	}
 	node, _, err := catalog.Node(c.node, options)
 	if err != nil || node == nil {
-		return nil, err
+		return map[string][]string{}, err
 	}
 	services := map[string][]string{}
 	for _, s := range node.Services {
 		tags := slices.Concat(services[s.Service], s.Tags)
 		slices.Sort(tags)
-		services[s.Service] = slices.Compact(tags)
+		services[s.Service] = append([]string{}, slices.Compact(tags)...)
 	}
 	return services, nil
 }

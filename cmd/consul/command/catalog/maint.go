@@ -45,6 +45,7 @@ Service:
   ID:     web
   Reason: new disks`,
 	})}
+	c.FormatFlag("enable", "disable")
 	c.Flags.BoolVar(&c.enable, "enable", false, "enable maintenance mode")
 	c.Flags.BoolVar(&c.disable, "disable", false, "disable maintenance mode")
 	c.Flags.StringVar(&c.reason, "reason", "", "`TEXT` that explains the maintenance; requires -enable")
@@ -103,14 +104,17 @@ func (c *maintCommand) show(client *api.Client) int {
 	if err != nil {
 		return c.RequestFailed("getting checks", err)
 	}
+	var shown []*api.AgentCheck
+	var paragraphs []string
 	for _, id := range slices.Sorted(maps.Keys(checks)) {
-		check := checks[id]
-		switch {
-		case check.CheckID == nodeMaintenance:
-			c.UI.Output("Node:\n  Name:   " + cli.Printable(self.NodeName) + "\n  Reason: " + cli.Printable(check.Notes) + "\n")
-		case strings.HasPrefix(check.CheckID, serviceMaintenance):
-			c.UI.Output("Service:\n  ID:     " + cli.Printable(check.ServiceID) + "\n  Reason: " + cli.Printable(check.Notes) + "\n")
+		check, subject := checks[id], "Node:\n  Name:   "+cli.Printable(self.NodeName)
+		if strings.HasPrefix(check.CheckID, serviceMaintenance) {
+			subject = "Service:\n  ID:     " + cli.Printable(check.ServiceID)
+		} else if check.CheckID != nodeMaintenance {
+			continue
 		}
+		shown, paragraphs = append(shown, check), append(paragraphs, subject+"\n  Reason: "+cli.Printable(check.Notes)+"\n")
 	}
+	c.Show(shown, strings.Join(paragraphs, "\n"))
 	return 0
 }

@@ -12,7 +12,7 @@ import (
 type infoCommand struct{ rpcOrHTTPCommand }
 
 func newInfoCommand(ui cli.UI) cli.Command {
-	return &infoCommand{newRPCOrHTTPCommand(ui, cli.Usage{
+	c := &infoCommand{newRPCOrHTTPCommand(ui, cli.Usage{
 		Name:    "info",
 		Summary: "Show the agent's internal statistics",
 		About: `
@@ -25,6 +25,8 @@ agent:
 	check_ttls = 1
 ...`,
 	})}
+	c.FormatFlag()
+	return c
 }
 
 // Run implements cli.Command.
@@ -41,7 +43,7 @@ func (c *infoCommand) Run(args []string) int {
 	if err != nil {
 		return c.RequestFailed("querying agent", err)
 	}
-	c.UI.Output(infoText(stats))
+	c.Show(stats, infoText(stats))
 	return 0
 }
 

@@ -48,6 +48,7 @@ dc1 (LAN):
 
 $ consul keyring -install=$(consul keygen)`,
 	})}
+	c.FormatFlag("install", "use", "remove")
 	c.Flags.BoolVar(&c.list, "list", false, "list the keys, and how many members have each one")
 	c.Flags.StringVar(&c.install, "install", "", "install `KEY` on all members, without using it yet")
 	c.Flags.StringVar(&c.use, "use", "", "make the installed `KEY` the primary key, which encrypts messages")
@@ -76,7 +77,9 @@ func (c *keyringCommand) Run(args []string) int {
 		return 1
 	}
 	defer agent.Close()
-	c.UI.Output("==> " + action.intro)
+	if !c.WantsJSON() {
+		c.UI.Output("==> " + action.intro)
+	}
 	answer, err := agent.Keyring(keyringQuery{
 		command: action.command, key: action.key, relayFactor: uint8(c.relayFactor), token: c.HTTP.Token,
 		primary: c.listPrimary, local: c.local,
@@ -86,9 +89,7 @@ func (c *keyringCommand) Run(args []string) int {
 		return c.Failed("Error: %s", c.HTTP.Explain(err))
 	}
 	if action.command == agentrpc.ListKeys {
-		if list := keyringList(answer); list != "" { // shown even if some members have failed
-			c.UI.Output(list)
-		}
+		c.Show(keyringJSON(answer, c.listPrimary), keyringList(answer)) // even if some members have failed
 	}
 	if failures != "" {
 		return c.Failed("%s", failures)
@@ -165,6 +166,31 @@ func keyringList(answer *agentrpc.KeyringResponse) string {
 		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// shownKeyring is a pool's keys with the field names of the HTTP API.
+type shownKeyring struct {
+	WAN               bool
+	Datacenter        string
+	Keys, PrimaryKeys map[string]int `json:",omitzero"`
+	NumNodes          int
+}
+
+// keyringJSON returns the keys of each pool, as PrimaryKeys if primary is set.
+func keyringJSON(answer *agentrpc.KeyringResponse, primary bool) (list []shownKeyring) {
+	for _, pool := range pools(answer) {
+		shown := shownKeyring{WAN: pool.Pool == "WAN", Datacenter: pool.Datacenter, Keys: map[string]int{}, NumNodes: pool.NumNodes}
+		for _, k := range answer.Keys {
+			if k.Datacenter == pool.Datacenter && k.Pool == pool.Pool {
+				shown.Keys[k.Key] = k.Count
+			}
+		}
+		if primary {
+			shown.Keys, shown.PrimaryKeys = nil, shown.Keys
+		}
+		list = append(list, shown)
+	}
+	return list
 }
 
 // keyringFailures formats a paragraph for each pool with an error, with a line for each

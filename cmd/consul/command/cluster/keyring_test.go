@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	hcli "github.com/hashicorp/cli"
 
+	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
 	"github.com/actor-consul/consul/messages/agentrpc"
 )
 
@@ -84,6 +86,21 @@ func TestKeyringList(t *testing.T) {
 		"  a= [1/2]"
 	if got != want {
 		t.Errorf("keyringList() =\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestKeyringJSON(t *testing.T) {
+	responses := map[string]string{"GET /v1/operator/keyring": `[{"Datacenter":"dc1","Keys":{"a=":3,"b=":2},"PrimaryKeys":{"a=":3},"NumNodes":3},` +
+		`{"WAN":true,"Datacenter":"dc1","Keys":{"c=":1},"PrimaryKeys":{"c=":1},"NumNodes":1}]`}
+	for flag, want := range map[string]string{
+		"-list":         `[{"WAN":true,"Datacenter":"dc1","Keys":{"c=":1},"NumNodes":1},{"WAN":false,"Datacenter":"dc1","Keys":{"a=":3,"b=":2},"NumNodes":3}]`,
+		"-list-primary": `[{"WAN":true,"Datacenter":"dc1","PrimaryKeys":{"c=":1},"NumNodes":1},{"WAN":false,"Datacenter":"dc1","PrimaryKeys":{"a=":3},"NumNodes":3}]`,
+		"-remove=b=":    "",
+	} {
+		status, stdout, stderr, requests := clitest.Run(t, Commands, "keyring -format=json "+flag, responses)
+		if got := strings.Join(strings.Fields(stdout), ""); got != want || (status == 0) != (want != "") || (requests == nil) != (want == "") {
+			t.Errorf("%s: exit status %d, stdout %s, stderr %q, requests %q; want %s", flag, status, got, stderr, requests, want)
+		}
 	}
 }
 

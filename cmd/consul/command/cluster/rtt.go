@@ -33,6 +33,7 @@ Estimated n1 <-> n2 rtt: 0.610 ms (using LAN coordinates)
 
 $ consul rtt -wan s1.dc1 s2.dc2`,
 	})}
+	c.FormatFlag()
 	c.Flags.BoolVar(&c.wan, "wan", false, "use WAN coordinates, to compare servers")
 	return c
 }
@@ -79,8 +80,11 @@ func (c *rttCommand) Run(args []string) int {
 	if !from.IsCompatibleWith(to) {
 		return c.Failed("The coordinates of %q and %q cannot be compared", nodes[0], nodes[1])
 	}
-	c.UI.Output(fmt.Sprintf("Estimated %s <-> %s rtt: %.3f ms (using %s coordinates)",
-		cli.Printable(nodes[0]), cli.Printable(nodes[1]), from.DistanceTo(to).Seconds()*1000, source))
+	estimate := struct {
+		From, To, Pool string
+		Milliseconds   float64
+	}{nodes[0], nodes[1], source, from.DistanceTo(to).Seconds() * 1000}
+	c.Show(estimate, cli.Printable(fmt.Sprintf("Estimated %s <-> %s rtt: %.3f ms (using %s coordinates)", nodes[0], nodes[1], estimate.Milliseconds, source)))
 	return 0
 }
 

@@ -3,7 +3,10 @@ package configentry
 import (
 	"errors"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/cmd/consul/cli"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 // configListCommand lists config entries.
@@ -16,13 +19,14 @@ func newConfigListCommand(ui cli.UI) cli.Command {
 	c := &configListCommand{HTTPCommand: cli.NewHTTPCommand(ui, cli.Usage{
 		Name:    "config list",
 		Summary: "List the config entries of a kind",
-		About:   "Lists the names of the config entries of one kind, one per line.",
+		About:   "Lists the names of the config entries of one kind, one per line. With -format=json, it prints the entries without their private keys.",
 		Example: `
 $ consul config list -kind=service-defaults
 db
 web`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag()
 	c.Flags.StringVar(&c.filter, "filter", "", "filter `EXPRESSION`, such as 'Protocol == http'; for service-defaults")
 	c.Flags.StringVar(&c.kind, "kind", "", "`KIND` of the config entries (required)")
 	return c
@@ -44,7 +48,10 @@ func (c *configListCommand) Run(args []string) int {
 		return c.RequestFailed("listing config entries of kind "+c.kind, err)
 	}
 	for _, e := range entries {
-		c.UI.Output(cli.Printable(e.GetName()))
+		if certificate, ok := e.(*api.InlineCertificateConfigEntry); ok {
+			certificate.PrivateKey = wire.ACLHiddenSecret
+		}
 	}
+	c.Show(entries, cli.Lines(entries, api.ConfigEntry.GetName))
 	return 0
 }

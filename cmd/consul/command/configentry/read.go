@@ -32,6 +32,7 @@ $ consul config read -kind=service-defaults -name=web
 }`,
 	})}
 	c.ServerFlags()
+	c.JSONOnlyFlag()
 	c.entry.addFlags(&c.HTTPCommand)
 	return c
 }

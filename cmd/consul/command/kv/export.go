@@ -46,6 +46,7 @@ $ consul kv export app/
 	}
 ]`,
 	})
+	c.JSONOnlyFlag()
 	c.Flags.BoolVar(&c.allowPartial, "allow-partial", false, "omit the keys that cannot be exported, and fail only if ACLs hide all of them")
 	return c
 }

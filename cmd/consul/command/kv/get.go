@@ -30,7 +30,8 @@ with the prefix and their values. With -keys, it lists the next level of keys
 under the prefix, or all of them if -recurse is also set.
 
 The exit status is 1 if the key does not exist. A prefix without keys prints
-nothing. Control characters in a key are escaped, as in \n.`,
+nothing. Control characters in a key are escaped, as in \n. With -format=json,
+values are in base64, as in the HTTP API.`,
 		Example: `
 $ consul kv get app/port
 8080
@@ -42,6 +43,7 @@ app/port:8080
 $ consul kv get -keys app
 app/`,
 	})
+	c.FormatFlag("base64", "detailed")
 	c.Flags.BoolVar(&c.base64, "base64", false, "print values in base64, which is safe for binary data")
 	c.Flags.BoolVar(&c.detailed, "detailed", false, "also show each key's indexes, flags and lock session")
 	c.Flags.BoolVar(&c.keys, "keys", false, "list keys without their values")
@@ -62,10 +64,12 @@ func (c *kvGetCommand) Run(args []string) int {
 		return 1
 	}
 	switch {
+	case c.recurse && c.keys && c.WantsJSON():
+		return c.listKeys(agent.KV(), key, "")
 	case c.recurse:
 		return c.list(agent.KV(), key)
 	case c.keys:
-		return c.listKeys(agent.KV(), key)
+		return c.listKeys(agent.KV(), key, c.separator)
 	case key == "":
 		return c.Failed("Error! Missing KEY argument")
 	default:
@@ -83,6 +87,7 @@ func (c *kvGetCommand) get(kv *api.KV, key string) int {
 		return c.RequestFailed("querying Consul agent", err)
 	case pair == nil:
 		return c.Failed("Error! No key exists at: %s", key)
+	case c.ShowJSON(pair):
 	case c.detailed:
 		c.UI.Output(c.details(pair))
 	default:
@@ -91,15 +96,17 @@ func (c *kvGetCommand) get(kv *api.KV, key string) int {
 	return 0
 }
 
-func (c *kvGetCommand) listKeys(kv *api.KV, prefix string) int {
-	keys, meta, err := kv.Keys(prefix, c.separator, c.Query())
+func (c *kvGetCommand) listKeys(kv *api.KV, prefix, separator string) int {
+	keys, meta, err := kv.Keys(prefix, separator, c.Query())
 	if err == nil && len(keys) == 0 {
 		err = noStore(&c.HTTPCommand, meta)
 	}
 	if err != nil {
 		return c.RequestFailed("querying Consul agent", err)
 	}
-	printEach(c.UI, keys, func(_ int, key string) string { return oneLine(key) })
+	if !c.ShowJSON(keys) {
+		printEach(c.UI, keys, func(_ int, key string) string { return oneLine(key) })
+	}
 	return 0
 }
 
@@ -110,6 +117,9 @@ func (c *kvGetCommand) list(kv *api.KV, prefix string) int {
 	}
 	if err != nil {
 		return c.RequestFailed("querying Consul agent", err)
+	}
+	if c.ShowJSON(pairs) {
+		return 0
 	}
 	printEach(c.UI, pairs, func(i int, pair *api.KVPair) string {
 		switch {

@@ -58,6 +58,7 @@ $ consul connect ca get-config
 }`,
 	})}
 	c.ServerFlags()
+	c.JSONOnlyFlag()
 	return c
 }
 

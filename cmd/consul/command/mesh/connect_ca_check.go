@@ -6,7 +6,6 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -28,7 +27,7 @@ func (c caCheck) state() (text string, ok bool) {
 	errors.As(c.err, &response)
 	switch {
 	case c.Error != "":
-		return "failing: " + cli.Printable(c.Error), false
+		return "failing: " + c.Error, false
 	case c.err == nil:
 		return "ok", true
 	case response.Code == http.StatusForbidden:
@@ -36,5 +35,5 @@ func (c caCheck) state() (text string, ok bool) {
 	case response.Code == http.StatusNotFound || wire.IsUnknownMethod(c.err):
 		return "certificates ok; this agent or its leader cannot check the provider", true
 	}
-	return "cannot check the provider: " + cli.Printable(c.err.Error()), false
+	return "cannot check the provider: " + c.err.Error(), false
 }

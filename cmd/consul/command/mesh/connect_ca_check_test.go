@@ -42,7 +42,8 @@ func TestCAProviderState(t *testing.T) {
 		}
 		dc := datacenterRoots{name: "dc1", IndexedCARoots: wire.IndexedCARoots{Roots: ca.Roots}, check: checkCA(agent, nil)}
 		server.Close()
-		if table, ok := authorityTable([]datacenterRoots{dc}, time.Now()); !strings.Contains(table, tt.want) || ok != tt.ok {
+		summaries := summarizeCAs([]datacenterRoots{dc}, time.Now())
+		if table, ok := authorityTable(summaries), summaries[0].OK; !strings.Contains(table, tt.want) || ok != tt.ok {
 			t.Errorf("%d %s: ok = %t, want %q in\n%s", tt.code, tt.body, ok, tt.want, table)
 		}
 	}

@@ -20,7 +20,7 @@ const exitAuthority = 2
 type caStatusCommand struct{ cli.HTTPCommand }
 
 func newCAStatusCommand(ui cli.UI) cli.Command {
-	return &caStatusCommand{cli.NewHTTPCommand(ui, cli.Usage{
+	c := &caStatusCommand{cli.NewHTTPCommand(ui, cli.Usage{
 		Name:    "connect ca status",
 		Summary: "Show each datacenter's CA and when its certificates expire",
 		About: `
@@ -37,6 +37,8 @@ Datacenter     Root         Provider  Root expires  Signer expires  State
 dc1 (primary)  4f:1a:9c:02  Consul    2036-03-02    2036-03-02      ok
 dc2            4f:1a:9c:02  Consul    2036-03-02    2027-03-05      ok`,
 	})}
+	c.FormatFlag()
+	return c
 }
 
 // datacenterRoots is the answer of one datacenter.
@@ -77,40 +79,58 @@ func (c *caStatusCommand) Run(args []string) int {
 		})
 	}
 	asking.Wait()
-	table, fine := authorityTable(all, time.Now())
-	c.UI.Output(table)
-	if !fine {
+	summaries := summarizeCAs(all, time.Now())
+	c.Show(summaries, authorityTable(summaries))
+	if slices.ContainsFunc(summaries, func(s caSummary) bool { return !s.OK }) {
 		return exitAuthority
 	}
 	return 0
 }
 
-// authorityTable has a row for each datacenter. The first one is the primary one.
-func authorityTable(all []datacenterRoots, now time.Time) (table string, fine bool) {
-	rows, fine := [][]string{{"Datacenter", "Root", "Provider", "Root expires", "Signer expires", "State"}}, true
+// caSummary describes one datacenter's CA. Without a root certificate, the optional fields are unset.
+type caSummary struct {
+	Datacenter, State          string
+	Primary, OK                bool
+	ActiveRootID, Provider     string    `json:",omitzero"`
+	RootExpires, SignerExpires time.Time `json:",omitzero"`
+}
+
+// summarizeCAs evaluates each datacenter's response. The first one is the primary's.
+func summarizeCAs(all []datacenterRoots, now time.Time) (summaries []caSummary) {
 	for i, dc := range all {
-		row := []string{cli.Printable(dc.name), "-", "-", "-", "-", "has no root certificate"}
-		if i == 0 {
-			row[0] += " (primary)"
-		}
+		s := caSummary{Datacenter: dc.name, Primary: i == 0, State: "has no root certificate"}
 		if at := slices.IndexFunc(dc.Roots, func(r *wire.CARoot) bool { return r.Active }); at >= 0 {
 			root := dc.Roots[at]
-			maker, _, _ := strings.Cut(root.Name, " CA ")
 			from, until := signerValidity(root)
-			copy(row[1:], []string{
-				cli.Printable(root.ID[:min(len(root.ID), 11)]), cli.Printable(maker), root.NotAfter.UTC().Format(time.DateOnly), until.UTC().Format(time.DateOnly),
-				authorityState(&dc, &all[0], root.NotAfter.Sub(now), until.Sub(now), until.Sub(from)),
-			})
+			s.Provider, _, _ = strings.Cut(root.Name, " CA ")
+			s.ActiveRootID, s.RootExpires, s.SignerExpires = root.ID, root.NotAfter.UTC(), until.UTC()
+			if state := authorityState(&dc, &all[0], root.NotAfter.Sub(now), until.Sub(now), until.Sub(from)); state == "ok" {
+				s.State, s.OK = dc.check.state()
+			} else {
+				s.State = state
+			}
 		} else if dc.err != nil {
-			row[5] = cli.Printable(dc.err.Error())
+			s.State = dc.err.Error()
 		}
-		ok := row[5] == "ok"
-		if ok {
-			row[5], ok = dc.check.state()
-		}
-		rows, fine = append(rows, row), fine && ok
+		summaries = append(summaries, s)
 	}
-	return cli.Align(rows), fine
+	return summaries
+}
+
+// authorityTable has a row for each datacenter.
+func authorityTable(summaries []caSummary) string {
+	rows := [][]string{{"Datacenter", "Root", "Provider", "Root expires", "Signer expires", "State"}}
+	for _, s := range summaries {
+		row := []string{cli.Printable(s.Datacenter), "-", "-", "-", "-", cli.Printable(s.State)}
+		if s.Primary {
+			row[0] += " (primary)"
+		}
+		if id := s.ActiveRootID; id != "" {
+			copy(row[1:], []string{cli.Printable(id[:min(len(id), 11)]), cli.Printable(s.Provider), s.RootExpires.Format(time.DateOnly), s.SignerExpires.Format(time.DateOnly)})
+		}
+		rows = append(rows, row)
+	}
+	return cli.Align(rows)
 }
 
 // signerValidity returns the validity of the certificate that signs those of services: the root, or an intermediate one.

@@ -44,7 +44,8 @@ func TestAuthorityTable(t *testing.T) {
 		{with("dc2", "b", other.Active()), 0, "has its own CA"},
 		{datacenterRoots{name: "dc2", err: errors.New("no answer")}, 0, "dc2 - - - - no answer"},
 	} {
-		table, fine := authorityTable([]datacenterRoots{with("dc1", "a", ca.Active()), tt.second}, now.AddDate(0, tt.months, 0))
+		summaries := summarizeCAs([]datacenterRoots{with("dc1", "a", ca.Active()), tt.second}, now.AddDate(0, tt.months, 0))
+		table, fine := authorityTable(summaries), summaries[0].OK && summaries[1].OK
 		if row := strings.Join(strings.Fields(strings.Split(table, "\n")[2]), " "); !strings.Contains(row, tt.want) || fine != strings.HasSuffix(tt.want, " ok") {
 			t.Errorf("fine = %t, want %q in\n%s", fine, tt.want, table)
 		}

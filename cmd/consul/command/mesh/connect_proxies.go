@@ -14,7 +14,7 @@ import (
 type connectProxiesCommand struct{ cli.HTTPCommand }
 
 func newConnectProxiesCommand(ui cli.UI) cli.Command {
-	return &connectProxiesCommand{cli.NewHTTPCommand(ui, cli.Usage{
+	c := &connectProxiesCommand{cli.NewHTTPCommand(ui, cli.Usage{
 		Name:    "connect proxies",
 		Summary: "List the proxies that are connected to the agent",
 		About: `
@@ -31,6 +31,8 @@ db-sidecar-proxy   built-in  2026-03-04T05:06:07Z  2026-03-04T05:06:08Z
 web-sidecar-proxy  1.40.0    2026-03-04T05:06:07Z  -
   unknown: the registration: this agent has no such service`,
 	})}
+	c.FormatFlag()
+	return c
 }
 
 // Run implements cli.Command.
@@ -44,10 +46,11 @@ func (c *connectProxiesCommand) Run(args []string) int {
 		return c.RequestFailed("listing the proxies", err)
 	}
 	if len(proxies) == 0 {
+		c.ShowJSON(proxies)
 		c.UI.Warn("No proxy is connected to this agent.")
 		return 0
 	}
-	c.UI.Output(proxiesTable(proxies))
+	c.Show(proxies, proxiesTable(proxies))
 	return 0
 }
 

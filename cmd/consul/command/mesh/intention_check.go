@@ -43,6 +43,7 @@ Denied
 by the intention web => db (permissions), permission 1 of 2`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag()
 	c.Flags.Var(&c.headers, "header", "request `HEADER`, as NAME: VALUE; can be repeated")
 	c.Flags.StringVar(&c.method, "method", "", "request `METHOD` (default GET if -path is set)")
 	c.Flags.StringVar(&c.path, "path", "", "request `PATH` (default / if -method is set)")
@@ -72,13 +73,11 @@ func (c *intentionCheckCommand) Run(args []string) int {
 			return cli.ExitCheckFailed
 		}
 	}
-	status := 0
-	if allowed {
-		c.UI.Output("Allowed")
-	} else {
-		c.UI.Output("Denied")
-		status = cli.ExitDenied
+	text, status := "Allowed", 0
+	if !allowed {
+		text, status = "Denied", cli.ExitDenied
 	}
+	c.Show(struct{ Allowed bool }{allowed}, text)
 	if rule != "" {
 		c.UI.Error(cli.Printable(rule))
 	}

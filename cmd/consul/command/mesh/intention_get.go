@@ -29,6 +29,7 @@ Action:       allow
 Created At:   Wednesday, 04-Mar-26 05:06:07 UTC`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag()
 	return c
 }
 
@@ -53,7 +54,7 @@ func (c *intentionGetCommand) Run(args []string) int {
 	case i == nil:
 		return c.Failed("Intention not found with source %q and destination %q", operands[0], operands[1])
 	}
-	c.UI.Output(intentionText(fullSource(i)))
+	c.Show(i, intentionText(fullSource(i)))
 	warnOfLiteralPeers(c.UI, i)
 	c.WarnOfUnmatchable(agent, i)
 	return 0

@@ -28,6 +28,7 @@ ID  Source  Action  Destination  Precedence
     *       deny    db           8`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag()
 	return c
 }
 
@@ -42,10 +43,11 @@ func (c *intentionListCommand) Run(args []string) int {
 		return c.RequestFailed("listing intentions", err)
 	}
 	if len(list) == 0 {
+		c.ShowJSON(list)
 		c.UI.Error("There are no intentions.")
 		return cli.ExitNoMatch
 	}
-	c.UI.Output(intentionsTable(list, isTerminal(os.Stdout)))
+	c.Show(list, intentionsTable(list, isTerminal(os.Stdout)))
 	warnOfLiteralPeers(c.UI, list...)
 	c.WarnOfUnmatchable(agent, list...)
 	return 0

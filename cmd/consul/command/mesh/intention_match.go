@@ -28,6 +28,7 @@ web => db (allow)
 * => db (deny)`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag()
 	c.Flags.BoolVar(&c.destination, "destination", false, "match SERVICE as the destination (the default)")
 	c.Flags.BoolVar(&c.source, "source", false, "match SERVICE as the source")
 	return c
@@ -50,8 +51,7 @@ func (c *intentionMatchCommand) Run(args []string) int {
 	if err != nil {
 		return c.RequestFailed("matching the connection", err)
 	}
-	for _, i := range found[operands[0]] {
-		c.UI.Output(cli.Printable(fullSource(i).String()))
-	}
+	list := found[operands[0]]
+	c.Show(list, cli.Lines(list, func(i *api.Intention) string { return fullSource(i).String() }))
 	return 0
 }

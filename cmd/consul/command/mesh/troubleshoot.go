@@ -70,6 +70,7 @@ $ consul troubleshoot ports -host=10.0.0.10 -ports=8300,8301
 TCP: Port 8300 on 10.0.0.10 is open.
 TCP: Port 8301 on 10.0.0.10 is closed, unreachable, or the connection timed out.`,
 	})}
+	c.FormatFlag()
 	c.Flags.StringVar(&c.host, "host", "", "`HOST` to connect to (default the host in $"+api.HTTPAddrEnvName+", or 127.0.0.1)")
 	c.Flags.StringVar(&c.ports, "ports", serverPorts, "comma-separated `PORTS`")
 	c.Flags.StringVar(&c.keyFile, "gossip-key-file", "", "encrypt the UDP probe with the gossip key in `FILE`, which may be an agent's serf/local.keyring")
@@ -103,25 +104,36 @@ func (c *troubleshootPortsCommand) Run(args []string) int {
 	}
 	probes.Wait()
 	var unreachable []string
+	var results []portResult
 	for i, port := range tcp {
 		state := "open"
 		if !open[i] {
 			state, unreachable = "closed, unreachable, or the connection timed out", append(unreachable, port)
 		}
-		c.UI.Output(fmt.Sprintf("TCP: Port %s on %s is %s.", port, cli.Printable(host), state))
+		if results = append(results, portResult{host, port, "tcp", open[i]}); !c.WantsJSON() {
+			c.UI.Output(fmt.Sprintf("TCP: Port %s on %s is %s.", port, cli.Printable(host), state))
+		}
 	}
 	for i, port := range udp {
+		results = append(results, portResult{host, port, "udp", udpErrors[i] == nil})
 		c.UI.Warn(fmt.Sprintf("UDP: Port %s on %s %s.", port, cli.Printable(host), udpState(udpErrors[i], port, c.keyFile != "")))
 		if udpErrors[i] != nil {
 			unreachable = append(unreachable, port)
 		}
 	}
+	c.ShowJSON(results)
 	for _, port := range slices.Sorted(maps.Keys(portUses)) {
 		if slices.Contains(unreachable, port) {
 			c.UI.Warn(port + " is " + portUses[port] + ".")
 		}
 	}
 	return 0
+}
+
+// portResult is the result of one probe, for -format=json.
+type portResult struct {
+	Host, Port, Protocol string
+	Reachable            bool
 }
 
 // parsePorts splits -ports by protocol. The default gossip and DNS ports use both.

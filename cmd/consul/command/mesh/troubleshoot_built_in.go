@@ -33,6 +33,9 @@ func (c *troubleshootUpstreamsCommand) listBuiltIn(all []*admin.BuiltIn) int {
 	if all = c.chosen(all); len(all) == 0 {
 		return 1
 	}
+	if c.ShowJSON(builtInUpstreams(all)) {
+		return 0
+	}
 	for _, p := range all {
 		c.UI.Output("==> Upstreams of " + cli.Printable(p.Name))
 		rows := [][]string{{cli.Gap + "ID", "Protocol", "Healthy", "Addresses (transparent proxy only)"}}
@@ -52,6 +55,24 @@ func (c *troubleshootUpstreamsCommand) listBuiltIn(all []*admin.BuiltIn) int {
 	return 0
 }
 
+// proxyUpstreams holds a built-in proxy's upstreams, or the reason why they are unknown.
+type proxyUpstreams struct {
+	Name      string
+	Upstreams []proxy.UpstreamReport `json:",omitzero"`
+	Error     string                 `json:",omitzero"`
+}
+
+func builtInUpstreams(all []*admin.BuiltIn) (list []proxyUpstreams) {
+	for _, p := range all {
+		if p.Err != nil {
+			list = append(list, proxyUpstreams{Name: p.Name, Error: p.Err.Error()})
+		} else {
+			list = append(list, proxyUpstreams{Name: p.Name, Upstreams: append([]proxy.UpstreamReport{}, p.Upstreams...)})
+		}
+	}
+	return list
+}
+
 // checkBuiltIn follows the way to the upstream from each built-in proxy that has it. If none has, all say so.
 func (c *troubleshootProxyCommand) checkBuiltIn(ctx context.Context, e *admin.Envoy, all []*admin.BuiltIn, agent *api.Client, ip netip.Addr) int {
 	if all = c.chosen(all); len(all) == 0 {
@@ -60,16 +81,20 @@ func (c *troubleshootProxyCommand) checkBuiltIn(ctx context.Context, e *admin.En
 	if having := slices.DeleteFunc(slices.Clone(all), func(p *admin.BuiltIn) bool { return p.Err == nil && p.Upstream(c.id, ip) == nil }); len(having) > 0 {
 		all = having
 	}
+	var results []proxyFindings
 	status := 0
 	for _, p := range all {
 		if u := p.Upstream(c.id, ip); u != nil {
 			e.Try(ctx, p, u.ID)
 		}
 		found := p.Check(p.Upstream(c.id, ip), cmp.Or(c.id, c.ip), meshQuestions{agent, c.Query().WithContext(ctx)}, time.Now())
-		c.UI.Output(findingsText("Validation of "+cli.Printable(p.Name), found,
-			"Check that the service listens on its registered port, and speaks that protocol", "Start both proxies with -log-level=debug"))
+		if results = append(results, proxyFindings{p.Name, found}); !c.WantsJSON() {
+			c.UI.Output(findingsText("Validation of "+cli.Printable(p.Name), found,
+				"Check that the service listens on its registered port, and speaks that protocol", "Start both proxies with -log-level=debug"))
+		}
 		status = max(status, findingsStatus(found))
 	}
+	c.ShowJSON(results)
 	return status
 }
 

@@ -72,6 +72,7 @@ $ consul troubleshoot upstreams
 ==> Upstream IPs (transparent proxy only) (0)`,
 	})}
 	c.endpointFlag()
+	c.FormatFlag()
 	return c
 }
 
@@ -94,7 +95,7 @@ func (c *troubleshootUpstreamsCommand) Run(args []string) int {
 		c.Failed("error calling GetUpstreams: %s", err)
 		return c.Failed("%s", adminAdvice)
 	}
-	c.UI.Output(upstreamsText(all))
+	c.Show(all, upstreamsText(all))
 	return 0
 }
 
@@ -143,6 +144,7 @@ $ consul troubleshoot proxy -upstream-envoy-id=db
 $ consul troubleshoot proxy -upstream-ip=240.0.0.1`,
 	})}
 	c.endpointFlag()
+	c.FormatFlag()
 	c.Flags.StringVar(&c.id, "upstream-envoy-id", "", "`ID` of the upstream, as shown by \"consul troubleshoot upstreams\"")
 	c.Flags.StringVar(&c.ip, "upstream-ip", "", "`IP` address of the upstream, for a transparent proxy")
 	return c
@@ -182,10 +184,16 @@ func (c *troubleshootProxyCommand) Run(args []string) int {
 		c.Failed("Error running the tests: %s", err)
 		return c.Failed("%s", adminAdvice)
 	}
-	c.UI.Output(findingsText("Validation", found,
+	c.Show([]proxyFindings{{Findings: found}}, findingsText("Validation", found,
 		"Check intentions to ensure the upstream allows traffic from this source",
 		"If using transparent proxy, ensure DNS resolution is to the same IP you have verified here"))
 	return findingsStatus(found)
+}
+
+// proxyFindings holds one proxy's findings, for -format=json. Only a built-in proxy has a name.
+type proxyFindings struct {
+	Name     string `json:",omitempty"`
+	Findings []admin.Finding
 }
 
 // findingsStatus returns the exit status for findings.

@@ -34,6 +34,7 @@ DisableUpgradeMigration = false
 UpgradeVersionTag = ""`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag()
 	return c
 }
 
@@ -50,7 +51,7 @@ func (c *autopilotGetCommand) Run(args []string) int {
 	if err != nil {
 		return c.Failed("Error querying Autopilot configuration: %s", c.HTTP.Explain(err))
 	}
-	c.UI.Output(autopilotConfigText(config))
+	c.Show(config, autopilotConfigText(config))
 	return 0
 }
 

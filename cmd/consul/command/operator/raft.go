@@ -28,6 +28,7 @@ Node  ID                                    Address        State   Voter  RaftPr
 s1    7d3a16c4-9a33-4b0e-9a1c-1c1c5a2a7f0e  10.0.0.1:8300  leader  true   3             1167          -`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag()
 	return c
 }
 
@@ -42,12 +43,12 @@ func (c *listPeersCommand) Run(args []string) int {
 	}
 	var set struct {
 		api.RaftConfiguration
-		NoLeaderBecause string // our own field, which the client's type does not have
+		NoLeaderBecause string `json:",omitempty"` // our own field, which the client's type does not have
 	}
 	if _, err := agent.Raw().Query("/v1/operator/raft/configuration", &set, &api.QueryOptions{AllowStale: c.HTTP.Stale}); err != nil {
 		return c.Failed("Error getting peers: %s", c.HTTP.Explain(err))
 	}
-	c.UI.Output(peerList(set.Servers))
+	c.Show(set, peerList(set.Servers))
 	if set.NoLeaderBecause != "" {
 		c.UI.Warn("No cluster leader: " + cli.Printable(set.NoLeaderBecause))
 	}

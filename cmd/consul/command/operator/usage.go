@@ -54,6 +54,7 @@ connect-proxy            1
 ...`,
 	})}
 	c.ServerFlags()
+	c.FormatFlag("billable", "connect")
 	c.Flags.BoolVar(&c.all, "all-datacenters", false, "include all datacenters")
 	c.Flags.BoolVar(&c.billable, "billable", false, "show only billable services")
 	c.Flags.BoolVar(&c.connect, "connect", false, "show only service mesh services")
@@ -82,7 +83,7 @@ func (c *usageInstancesCommand) Run(args []string) int {
 	if !c.billable {
 		parts = append(parts, "Connect Services\n"+meshTable(answer.Usage, c.all))
 	}
-	c.UI.Output(strings.Join(parts, "\n\n"))
+	c.Show(answer, strings.Join(parts, "\n\n"))
 	return 0
 }
 

@@ -17,7 +17,7 @@ import (
 type Finding struct {
 	OK     bool
 	Text   string
-	Advice []string // suggested fixes
+	Advice []string `json:",omitempty"` // suggested fixes
 }
 
 var (

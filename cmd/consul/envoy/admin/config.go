@@ -150,7 +150,7 @@ func (e *Envoy) Upstreams(ctx context.Context) (*Upstreams, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := &Upstreams{}
+	all := &Upstreams{IDs: []string{}, IPs: []IP{}}
 	for _, l := range c.listeners {
 		switch id := l.id(); {
 		case id == "public_listener", id == "inbound_listener", strings.HasPrefix(id, "exposed_path_"):
