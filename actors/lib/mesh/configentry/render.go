@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strconv"
 
+	"github.com/hashicorp/consul/api"
+
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -43,6 +45,22 @@ func (r rendered) MarshalJSON() ([]byte, error) {
 	}
 	text = append(text[:len(text)-1], `,"Hash":`...)
 	return wire.AddNewerFields(append(strconv.AppendUint(text, hash.Sum64(), 10), '}'), r.Entry)
+}
+
+// ForRequest returns an entry for the Go client to write. For API gateways and HTTP routes, the client would send empty fields that
+// Consul 1.16 rejects.
+func ForRequest(e wire.ConfigEntry) wire.ConfigEntry {
+	if e.GetKind() == api.APIGateway || e.GetKind() == api.HTTPRoute {
+		return requested{e}
+	}
+	return e
+}
+
+type requested struct{ wire.ConfigEntry }
+
+// MarshalJSON implements json.Marshaler.
+func (r requested) MarshalJSON() ([]byte, error) {
+	return json.Marshal(byName[r.GetKind()].rules.render(r.ConfigEntry))
 }
 
 // orZero returns the pointer, or one to a zero value for nil.

@@ -51,9 +51,9 @@ func (c *configWriteCommand) Run(args []string) int {
 	name := entryName{entry.GetKind(), entry.GetName()}
 	done, entries := false, agent.ConfigEntries()
 	if c.cas {
-		done, _, err = entries.CAS(entry, c.modifyIndex, nil)
+		done, _, err = entries.CAS(configentry.ForRequest(entry), c.modifyIndex, nil)
 	} else {
-		done, _, err = entries.Set(entry, nil)
+		done, _, err = entries.Set(configentry.ForRequest(entry), nil)
 	}
 	switch {
 	case err != nil:
