@@ -85,13 +85,14 @@ var commandArguments = map[string][]string{
 	"intention get":                {"victim-client victim"},
 	"intention match":              {"victim"},
 	"keyring":                      {"-list"},
-	"kv history":                   {"victim/key"},
 	"kv get":                       {"victim/key", "-keys", "-recurse", "-keys -recurse"},
+	"kv history":                   {"victim/key"},
 	"operator feature get":         {"localized-dns"},
 	"peering exported-services":    {"-name=victim-peer"},
 	"peering read":                 {"-name=victim-peer"},
 	"rtt":                          {"victim-gateways victim-gateways"},
 	"snapshot inspect":             {"{snapshot}"},
+	"troubleshoot dns":             {"victim.service.consul"},
 	"troubleshoot ports":           {"-host=127.0.0.1 -ports={http-port}"},
 }
 

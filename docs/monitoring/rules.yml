@@ -30,13 +30,22 @@ groups:
           runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/operations.md#replace-a-server
 
       - alert: ConsulProblem
-        expr: max by (job, dc, cause) (consul_status_problems{job="consul"} > 0)
+        expr: max by (job, dc, cause) (consul_status_problems{job="consul",cause!="too-few-instances"} > 0)
         for: 5m # longer than a restart during an upgrade
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.dc }}: {{ $labels.cause }} ({{ $value }})"
           description: "`consul status` names the affected agents and the remedy."
           runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/status.md
+
+      - alert: ConsulTooFewInstances
+        expr: max by (job, dc) (consul_status_problems{job="consul",cause="too-few-instances"}) > 0
+        for: 2m # longer than the restart of a single instance
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.dc }}: services below their min-instances ({{ $value }})"
+          description: "`consul status` names the services, and `consul health` shows their failing checks."
+          runbook_url: https://github.com/actor-consul/consul/blob/main/docs/guides/monitoring.md#required-services
 
       - alert: ConsulServiceDown
         # Requires telemetry.enable_service_health_metrics. Instances with a warning still receive traffic, and maintenance alone is not an outage.

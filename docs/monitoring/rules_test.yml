@@ -58,6 +58,18 @@ tests:
         exp_samples: [{ labels: '{alertname="ConsulServiceDown",service="down"}', value: 1 }]
       - { expr: 'ALERTS{alertstate="firing"}', eval_time: 7m, exp_samples: [] }
 
+  - name: a required service is restarted, then vanishes while the leader changes, and returns
+    interval: 1m
+    input_series:
+      - { series: 'consul_status_problems{job="consul",instance="s1",dc="dc1",cause="too-few-instances",severity="critical"}', values: 0 1 0 0 1 stale }
+      - { series: 'consul_status_problems{job="consul",instance="s2",dc="dc1",cause="too-few-instances",severity="critical"}', values: _x5 1x6 0x3 }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: [] }
+      - expr: 'count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1h]))'
+        eval_time: 14m
+        exp_samples: [{ labels: '{alertname="ConsulTooFewInstances"}', value: 1 }]
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 14m, exp_samples: [] }
+
   - name: a peering fails, and recovers
     interval: 1m
     input_series:

@@ -46,6 +46,8 @@ type ListedHealth struct {
 	Failing map[string][]HealthChecks `json:",omitempty"`
 	// NodeChecks maps a node to its failing checks. Only one of the node's services has them, because their output can be large.
 	NodeChecks map[string]HealthChecks `json:",omitempty"`
+	// MinInstances is the service's min-instances in this datacenter. It is omitted if ACLs hide one of its instances.
+	MinInstances int `json:",omitempty"`
 }
 
 // BriefService holds the fields of ListedHealth that pages and commands use, and omits the empty ones. The cost of JSON depends on the
@@ -55,7 +57,7 @@ type BriefService struct {
 	Kind                         ServiceKind               `json:",omitempty"`
 	PeerName                     string                    `json:",omitempty"`
 	Tags, Nodes, ExternalSources []string                  `json:",omitempty"`
-	InstanceCount                int                       `json:",omitempty"`
+	InstanceCount, MinInstances  int                       `json:",omitempty"`
 	Listed                       bool                      `json:",omitempty"`
 	Failing                      map[string][]HealthChecks `json:",omitempty"`
 	NodeChecks                   map[string]HealthChecks   `json:",omitempty"`
@@ -63,7 +65,7 @@ type BriefService struct {
 
 // Brief returns the service's brief form.
 func (s *ListedHealth) Brief() BriefService {
-	return BriefService{s.Name, s.Kind, s.PeerName, s.Tags, s.Nodes, s.ExternalSources, s.InstanceCount, s.Listed, s.Failing, s.NodeChecks}
+	return BriefService{s.Name, s.Kind, s.PeerName, s.Tags, s.Nodes, s.ExternalSources, s.InstanceCount, s.MinInstances, s.Listed, s.Failing, s.NodeChecks}
 }
 
 // metaExternalSource is the key of the metadata that names the system that has registered a service.

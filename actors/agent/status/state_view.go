@@ -34,6 +34,7 @@ type view struct {
 	autopilot   *wire.AutopilotState  // nil except on the leader
 	failedNodes []*wire.Node          // according to the catalog; nil except on the leader
 	mesh        []statusrpc.Condition // of peerings and gateway routes; nil except on the leader
+	minimums    []statusrpc.Condition // of services with min-instances; nil except on the leader
 	hasServices func(string) bool     // reports whether a node has any service but consul; nil except on the leader
 	unenrolled  func(string) bool     // nil except on a secure server
 
@@ -82,7 +83,7 @@ func (v *view) compile() *statusrpc.Snapshot {
 			v.add("", statusrpc.Condition{Cause: condition.DatacenterUnreachable, Subject: dc})
 		}
 	}
-	for _, c := range v.mesh {
+	for _, c := range slices.Concat(v.mesh, v.minimums) {
 		if v.now.Sub(c.Since) >= condition.Lookup(c.Cause).After {
 			v.add("", condition.Sanitize(c))
 		}

@@ -265,7 +265,7 @@ func (a *statusActor) view(now time.Time) *view {
 	if a.reports != nil {
 		a.reports.expire(len(v.members), now)
 		v.autopilot, v.failedNodes, v.mesh = a.cfg.Autopilot.Load(), failedNodes(a.cfg.View()), a.cfg.MeshConditions()
-		v.hasServices = a.cfg.View().HasServices
+		v.hasServices, v.minimums = a.cfg.View().HasServices, minimumConditions(a.cfg.View(), a.cfg.Datacenter)
 	}
 	return v
 }

@@ -61,7 +61,8 @@ func alarmText(r *pageRequest) (any, error) {
 }
 
 // passingIndex returns the index of the catalog's services, or "" while a check fails. If all checks pass, only a registration or a
-// deregistration can take a service down, by leaving its proxy without an instance.
+// deregistration can take a service down, by leaving its proxy or its min-instances without an instance. A new min-instances
+// for an absent service raises this alarm only at the next change of the catalog.
 func (r *pageRequest) passingIndex() (string, error) {
 	f, err := r.failing()
 	if err != nil || len(f.All) > 0 {

@@ -73,10 +73,11 @@ func (h *health) ofServices() []finding {
 	for i, s := range h.services {
 		f := finding{Status: s.Share.Status(), Page: []string{"services", s.Name, "instances"}, Service: &h.services[i]}
 		switch {
+		case len(s.Reasons) == 0 && h.statusHasTooFew(s.Name):
 		case f.Status == wire.HealthCritical:
 			f.Down, f.Title = true, s.Name+" is down"
 			down = append(down, f)
-		case s.Share.Critical > 0:
+		case s.Share.Critical > 0, s.Share.TooFew():
 			f.Title = s.Name + " is degraded"
 			impaired = append(impaired, f)
 		case s.Share.Maintenance > 0 && (s.Share.Good() == 0 || s.Reasons[0].Check.ServiceID != ""): // a node has its own finding

@@ -44,6 +44,7 @@ func serviceRows(all []*servicehealth.Summary) (rows []serviceRow) {
 		}
 		instances := s.InstanceChecks()
 		row := serviceRow{Summary: s, Sidecars: sidecars[s.Name], Share: share{servicehealth.NewService(s.Name, instances).Counts}}
+		row.Share.MinInstances = s.MinInstances
 		for _, checks := range instances {
 			row.Direct.Add(servicehealth.StateOf(slices.DeleteFunc(slices.Clone(checks), func(c *wire.HealthCheck) bool { return c.Type == servicehealth.ProxyCheckType })))
 		}

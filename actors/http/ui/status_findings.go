@@ -55,6 +55,8 @@ func (h *health) findingsOf(problems []statusrpc.Problem) (all []finding) {
 			switch {
 			case p.Cause == "peering-failing":
 				f.Page = []string{"peers", e.Subject}
+			case p.Cause == tooFewInstances:
+				f.Page = []string{"services", e.Service, "instances"}
 			case p.Cause == "route-not-in-effect":
 				f.Page = strings.SplitN("config/"+e.Subject, "/", 3)
 			case slices.ContainsFunc(h.members, func(m *member) bool { return m.Name == e.Node }):
@@ -70,6 +72,15 @@ func (h *health) findingsOf(problems []statusrpc.Problem) (all []finding) {
 		}
 	}
 	return all
+}
+
+const tooFewInstances = "too-few-instances"
+
+// statusHasTooFew reports whether the status lists a service as below its min-instances.
+func (h *health) statusHasTooFew(service string) bool {
+	return slices.ContainsFunc(h.status.Problems, func(p statusrpc.Problem) bool {
+		return p.Cause == tooFewInstances && slices.ContainsFunc(p.Entries, func(e statusrpc.Entry) bool { return e.Service == service })
+	})
 }
 
 // statusExplains reports whether the status accounts for a node whose serfHealth check fails.

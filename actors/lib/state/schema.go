@@ -210,6 +210,7 @@ func ownTables() []tableSchema {
 		table(tableConfigEntries,
 			awaited(byID, fold(func(r *configEntry) []string { return []string{r.GetKind(), r.GetName()} })),
 			leading(byKind),
+			nonUnique(byMinimum, exact((*configEntry).minimumKey)),
 			nonUnique(byMention, foldEach((*configEntry).mentions)),
 			nonUnique(byTarget, exactEach(func(r *configEntry) []string { return targetKeys(r.ConfigEntry) }))),
 		instancesTable(),

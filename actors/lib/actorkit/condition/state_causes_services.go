@@ -63,4 +63,19 @@ var (
 	})
 )
 
+// The causes that the leader derives from the min-instances of service-defaults.
+var (
+	TooFewInstances = define(Definition{
+		Cause: "too-few-instances", Severity: statusrpc.Critical, Summary: "A service has fewer passing instances than it needs",
+		Remedy: []statusrpc.Step{
+			{Text: "Start the missing instances and their agents, or repair the failing ones:", Command: "consul health -datacenter={datacenter} {service}"},
+			{Text: `If the service needs fewer, lower min-instances in the Meta of its service-defaults. If it does not run in {datacenter}, add "min-instances.{datacenter}" = "0".`},
+		},
+	})
+	MinInstancesInvalid = define(Definition{
+		Cause: "min-instances-invalid", Severity: statusrpc.Warning, Summary: "A service's min-instances is invalid, so it has no effect",
+		Remedy: []statusrpc.Step{{Text: "Correct the Meta of this entry, and write it again:", Command: "consul config read -kind=service-defaults -name={service}"}},
+	})
+)
+
 var useRegistrationToken = thenReload("On {node}, register {subject} again with the new SecretID, or set token in the file that defines it.")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/mesh/extension"
 	"github.com/actor-consul/consul/actors/lib/mesh/routecheck"
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -43,7 +44,7 @@ func checkServiceDefaults(e *api.ServiceConfigEntry) error {
 	if err := checkMutualTLSMode(e.MutualTLSMode); err != nil {
 		return err
 	}
-	found := append(checkMeta(e.Meta), checkRateLimits(orZero(e.RateLimits).InstanceLevel)...)
+	found := slices.Concat(checkMeta(e.Meta), servicehealth.CheckMinimums(e.Meta), checkRateLimits(orZero(e.RateLimits).InstanceLevel))
 	if !isBalance(e.BalanceInboundConnections) {
 		found = append(found, "invalid value for balance_inbound_connections: "+e.BalanceInboundConnections)
 	}

@@ -54,6 +54,9 @@ var ServiceDump = Read[wire.ServiceDumpRequest, wire.IndexedNodesWithGateways]{"
 
 func serviceDump(env *Env, args *wire.ServiceDumpRequest, reply *wire.IndexedNodesWithGateways) error {
 	err := dumpInstances(env, args, reply)
+	if err == nil && args.Form == wire.DumpHealth && args.Filter == "" && args.PeerName == "" && !args.UseServiceKind {
+		addMinimums(env, reply)
+	}
 	switch {
 	case args.Brief:
 		*reply = wire.IndexedNodesWithGateways{Briefs: servicehealth.ListBriefs(reply, args.Form == wire.DumpHealth), QueryMeta: reply.QueryMeta}

@@ -7,7 +7,11 @@ import (
 )
 
 // Counts holds the number of a service's instances in each state.
-type Counts struct{ Passing, Warning, Maintenance, Critical int }
+type Counts struct {
+	Passing, Warning, Maintenance, Critical int
+
+	MinInstances int `json:",omitempty"` // see Minimum
+}
 
 // Add counts an instance with a state from StateOf.
 func (s *Counts) Add(state string) {
@@ -32,14 +36,16 @@ func (s Counts) Good() int { return s.Passing + s.Warning }
 // Status returns the status of the service. It is critical if clients get no instance, unless all are in maintenance.
 func (s Counts) Status() string {
 	switch {
-	case s.Good() == 0 && (s.Critical > 0 || s.Maintenance == 0):
+	case s.down():
 		return wire.HealthCritical
-	case s.Passing < s.All():
+	case s.Passing < s.All(), s.TooFew():
 		return wire.HealthWarning
 	default:
 		return wire.HealthPassing
 	}
 }
+
+func (s Counts) down() bool { return s.Good() == 0 && (s.Critical > 0 || s.Maintenance == 0) }
 
 // Word returns the status as a word.
 func (s Counts) Word() string { return Word(s.Status()) }

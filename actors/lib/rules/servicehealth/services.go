@@ -40,7 +40,9 @@ func NewService(name string, instances []wire.HealthChecks) Service {
 func List(summaries []*Summary) (all []Service) {
 	for _, s := range summaries {
 		if s.Listed {
-			all = append(all, NewService(s.Name, s.InstanceChecks()))
+			service := NewService(s.Name, s.InstanceChecks())
+			service.MinInstances = s.MinInstances
+			all = append(all, service)
 		}
 	}
 	slices.SortFunc(all, func(a, b Service) int { return cmp.Or(a.Compare(b.Counts), cmp.Compare(a.Name, b.Name)) })

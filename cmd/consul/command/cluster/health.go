@@ -38,8 +38,9 @@ failing checks. The checks of an instance's node and sidecar proxy also count.
 Requires service:read on the services and their proxies, and node:read.
 
 Exits with 0 if all instances pass, 1 if a service is degraded or in
-maintenance, 2 if one is down or not registered, and 3 if the health cannot be
-read. If ACLs hide a part of a healthy result, it also exits with 3.
+maintenance, 2 if one is down, not registered or below the min-instances of its
+service-defaults, and 3 if the health cannot be read. If ACLs hide a part of a
+healthy result, it also exits with 3.
 
 To gate a deployment, run the second example on each machine after its restart,
 with -passing set to the number of all instances. -wait counts only check
@@ -74,6 +75,7 @@ func (c *healthCommand) Run(args []string) int {
 	}
 	c.query.service = cmp.Or(operands...)
 	c.query.changes = c.stable > 0
+	c.query.minimum = c.passing == 0 && !c.query.selects()
 	c.query.timing = c.wait > 0
 	c.query.local = c.HTTP.Datacenter == "" // node names can repeat in another datacenter
 	report, err := c.await()
@@ -170,6 +172,7 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 	if h.selected {
 		worst.Name = "The selection of " + worst.Name
 	}
+	short := slices.IndexFunc(h.services, servicehealth.Service.TooFew)
 	switch {
 	case worst.Passing < required:
 		return exitCritical, fmt.Sprintf("%s has %s, but needs %d.", worst.Name, plural.Count(worst.Passing, "passing instance"), required)
@@ -177,6 +180,8 @@ func (h healthReport) evaluate(required int) (exit int, reason string) {
 		return exitCritical, fmt.Sprintf("%d services are down.", h.down())
 	case h.down() == 1:
 		return exitCritical, worst.Name + " is down."
+	case short >= 0:
+		return exitCritical, fmt.Sprintf("%s has too few instances: %s.", h.services[short].Name, h.services[short].Shortfall())
 	case required == 0 && worst.Status() != wire.HealthPassing:
 		return exitWarning, worst.Name + " is degraded."
 	case h.filtered:
@@ -208,6 +213,8 @@ func (h healthReport) text() string {
 		row := []string{cli.Printable(s.Name), h.word(s), fmt.Sprintf("%d/%d", s.Passing, s.All())}
 		if len(s.Checks) > 0 {
 			row = append(row, cli.Printable(s.Checks[0].Node+": "+servicehealth.Gist(s.Checks[0])))
+		} else if s.TooFew() {
+			row = append(row, s.Shortfall())
 		} else if h.word(s) == healthUnknown {
 			row = append(row, "ACLs may hide a failing instance")
 		} else if s.All() == 0 && !h.partial() {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -39,6 +40,7 @@ type healthQuery struct {
 	service, filter string
 	tags            cli.List
 	local           bool // the agent's checks may belong to the instances
+	minimum         bool // also read the min-instances of the service
 	timing, changes bool // also read the timing of these checks, and the recent status changes
 }
 
@@ -124,6 +126,29 @@ func (r *healthReader) readService(q healthQuery) {
 		checks = append(checks, n.Checks)
 	}
 	r.named, r.selected, r.services = true, q.selects(), []servicehealth.Service{servicehealth.NewService(q.service, checks)}
+	if q.minimum && len(r.instances) > 0 && r.err == nil {
+		r.readMinimum(&r.services[0])
+	}
+}
+
+// readMinimum reads the min-instances of a service that declares one. It takes the number from the list of services, because only the
+// servers know whether ACLs hide an instance.
+func (r *healthReader) readMinimum(service *servicehealth.Service) {
+	var defaults struct{ Meta map[string]string }
+	_, err := r.agent.Raw().Query("/v1/config/service-defaults/"+service.Name, &defaults, r.options)
+	if response, ok := errors.AsType[api.StatusError](err); !ok || response.Code != http.StatusNotFound {
+		r.err = err
+	}
+	if !servicehealth.DeclaresMinimum(defaults.Meta) {
+		return
+	}
+	filtered := r.filtered
+	for _, s := range readList[servicehealth.Summaries](r, "/v1/internal/ui/services") {
+		if identity.Equal(s.Name, service.Name) {
+			service.MinInstances = s.MinInstances
+		}
+	}
+	r.filtered = filtered // other services do not matter
 }
 
 // readLocal reads the agent's checks, and gives their outputs to the catalog's failing checks, whose outputs can be minutes old. Unless
@@ -196,9 +221,9 @@ func (h *healthReport) confirmHealthy(flags *cli.HTTPFlags, timeout time.Duratio
 // partial reports whether ACLs may have hidden anything.
 func (h healthReport) partial() bool { return h.filtered || h.anonymous }
 
-// empty reports whether the token sees no instance.
+// empty reports whether the token sees no instance, and no service that must have one.
 func (h healthReport) empty() bool {
-	return !slices.ContainsFunc(h.services, func(s servicehealth.Service) bool { return s.All() > 0 })
+	return !slices.ContainsFunc(h.services, func(s servicehealth.Service) bool { return s.All() > 0 || s.TooFew() })
 }
 
 // down counts the services that are down.

@@ -45,7 +45,7 @@ func TestHealthOfService(t *testing.T) {
 		{"-wait=-1s", "", "must not be negative", 3},
 	} {
 		exit, stdout, stderr, _ := clitest.Run(t, Commands, "health "+tt.args, map[string]string{
-			"GET /v1/health/service/web": "[" + tt.instances + "]", "GET /v1/health/connect/web": "[]", "GET /v1/agent/checks": "{}",
+			"GET /v1/health/service/web": "[" + tt.instances + "]", "GET /v1/health/connect/web": "[]", "GET /v1/config/service-defaults/web": "!404 not found", "GET /v1/agent/checks": "{}",
 		})
 		if exit != tt.exit || !strings.Contains(stdout+stderr, tt.want) {
 			t.Errorf("%s exits with %d, want %d and %q:\n%s%s", tt.args, exit, tt.exit, tt.want, stdout, stderr)
@@ -80,7 +80,7 @@ func TestHealthRequestsDoNotGrow(t *testing.T) {
 func TestHealthWaitsThroughErrors(t *testing.T) {
 	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/v1/agent/checks" {
+		if r.URL.Path == "/v1/agent/checks" || r.URL.Path == "/v1/config/service-defaults/web" {
 			fmt.Fprint(w, "{}")
 			return
 		}
@@ -161,7 +161,7 @@ func TestHealthPrintsCurrentOutput(t *testing.T) {
 	} {
 		exit, stdout, stderr, _ := clitest.Run(t, Commands, "health "+tt.flags+" web", map[string]string{
 			"GET /v1/health/service/web": `[{"Node":{"Node":"a"},"Service":{"ID":"web"},"Checks":[` + check("a", "critical", "old") + "]}]",
-			"GET /v1/health/connect/web": "[]", "GET /v1/agent/checks": tt.local,
+			"GET /v1/health/connect/web": "[]", "GET /v1/config/service-defaults/web": "!404 not found", "GET /v1/agent/checks": tt.local,
 		})
 		if exit != 2 || !strings.Contains(stdout, "a: "+tt.want+"\n") || !strings.HasSuffix(stdout, "  "+tt.want+"\n") {
 			t.Errorf("%q with %s exits with %d, want 2 and the %s output:\n%s%s", tt.flags, tt.local, exit, tt.want, stdout, stderr)

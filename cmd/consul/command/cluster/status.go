@@ -46,8 +46,9 @@ operator:read. Without a leader, it shows what the queried agent can find out.
 
 Exits with 0 if there are no problems, 1 for warnings, 2 for critical problems,
 and 3 if the status cannot be read. It also counts the services that are down,
-which do not affect the exit code: see "consul health". Advice about recent
-errors and risky settings does not affect it either.`,
+which affect the exit code only if their service-defaults declare min-instances:
+see "consul health". Advice about recent errors and risky settings does not
+affect it.`,
 		Example: `
 $ consul status
 
