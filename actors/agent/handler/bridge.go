@@ -46,6 +46,10 @@ func follow(r *run, cfg *Config, log *zap.Logger) error {
 	}
 	r.rerun = time.NewTimer(firstRerun)
 	r.rerun.Stop()
+	if plan.Type == watchplan.StatusType {
+		r.followStatus(plan, cfg, log)
+		return nil
+	}
 	token, missing := r.awaitToken(plan, cfg, log)
 	var results *resultFilter
 	for r.ctx.Err() == nil {

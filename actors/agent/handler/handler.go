@@ -34,6 +34,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/mailbox"
 	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
 	"github.com/actor-consul/consul/actors/lib/actorkit/work"
+	"github.com/actor-consul/consul/actors/lib/request/statuswatch"
 	"github.com/actor-consul/consul/messages"
 )
 
@@ -124,6 +125,7 @@ type run struct {
 	// These belong to the goroutine.
 	failures int         // of the handler, in a row
 	rerun    *time.Timer // fires when a failed handler must run again
+	status   statuswatch.State
 
 	position atomic.Int64              // in the configuration's list of watches
 	failedAt atomic.Pointer[time.Time] // nil unless the handler's latest run has ended with an error
@@ -271,6 +273,9 @@ func (r *run) awaitReplaced(retired []*run) {
 		overdue := time.AfterFunc(replaceGrace, old.terminate)
 		select {
 		case <-old.done:
+			if reflect.DeepEqual(r.watch, old.watch) { // after a failed handler or a restart of the actor
+				r.status = old.status
+			}
 		case <-r.ctx.Done():
 		}
 		overdue.Stop()

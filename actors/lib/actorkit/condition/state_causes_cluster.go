@@ -99,6 +99,21 @@ var (
 	})
 )
 
+// The causes that only a status watch reports.
+var (
+	StatusUnreadable = define(Definition{
+		Cause: "status-unreadable", Severity: statusrpc.Critical, Summary: "A status watch cannot read the status",
+		Remedy: []statusrpc.Step{{
+			Text:    "Check that the watch's agent is running, is not HashiCorp Consul and reaches the servers. Then run this with the watch's token, which needs operator:read:",
+			Command: "consul status",
+		}},
+	})
+	ProblemsHidden = define(Definition{
+		Cause: "problems-hidden", Severity: statusrpc.Warning, Summary: "ACLs hide problems from a status watch",
+		Remedy: []statusrpc.Step{{Text: "Give the watch's token the permissions in docs/guides/status.md. To see the problems now, run this with such a token:", Command: "consul status"}},
+	})
+)
+
 // The causes that the supervisor and the status actor detect in their own agent.
 var (
 	ActorHung = define(Definition{

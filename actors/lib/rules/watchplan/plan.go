@@ -3,6 +3,8 @@
 //	notcritical  for the type service: only instances without a critical check
 //	oncritical   for the types service and checks: run the handler only when something turns critical
 //
+// It also reads the type status, which the client lacks.
+//
 // Commands and the agent use it.
 package watchplan
 
@@ -10,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/consul/api"
 	"github.com/hashicorp/consul/api/watch"
@@ -19,11 +22,16 @@ import (
 type Plan struct {
 	*watch.Plan
 	onCritical bool
+
+	Hold time.Duration // of a status watch: how long a problem or a recovery must last before the handler runs
 }
 
 // Parse reads the parameters of a watch. It deletes what it has read from params.
 func Parse(params map[string]any) (*Plan, error) {
 	kind, _ := params["type"].(string)
+	if kind == StatusType {
+		return parseStatus(params)
+	}
 	passing, _ := params["passingonly"].(bool)
 	notCritical, err := take(params, "notcritical")
 	if err != nil {

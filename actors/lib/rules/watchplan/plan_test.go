@@ -23,6 +23,10 @@ func TestParse(t *testing.T) {
 		"other_type":     {map[string]any{"type": "checks", "notcritical": true}, "only to service watches"},
 		"without_checks": {map[string]any{"type": "key", "key": "k", "oncritical": true}, "only to service and checks watches"},
 		"never":          {map[string]any{"type": "service", "service": "web", "oncritical": true, "passingonly": true}, "cannot be used"},
+		"status":         {map[string]any{"type": "status", "for": "0s", "datacenter": "dc2", "token": "t"}, ""},
+		"status_unit":    {map[string]any{"type": "status", "for": 60}, `"for" must be a duration`},
+		"status_past":    {map[string]any{"type": "status", "for": "-1s"}, `"for" must be a duration`},
+		"status_filter":  {map[string]any{"type": "status", "service": "web"}, "Invalid parameters: [service]"},
 		"unknown":        {map[string]any{"type": "checks", "critical": true}, "critical"},
 	} {
 		plan, err := Parse(maps.Clone(c.params))

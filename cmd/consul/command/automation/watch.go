@@ -22,7 +22,7 @@ import (
 )
 
 // watchTypes are the values of -type.
-var watchTypes = []string{"key", "keyprefix", "services", "nodes", "service", "checks", "event"}
+var watchTypes = []string{"key", "keyprefix", "services", "nodes", "service", "checks", "event", watchplan.StatusType}
 
 const (
 	// finishGrace is how long a running handler may continue after a signal has stopped the watch.
@@ -40,6 +40,7 @@ type watchCommand struct {
 	notCritical, onCritical, changes          bool
 	tags                                      cli.List
 	shell                                     bool
+	hold                                      time.Duration
 }
 
 func newWatchCommand(ui cli.UI) cli.Command {
@@ -61,6 +62,10 @@ do not trigger it.
 With -changes, COMMAND receives all keys once, in pages, and then only the keys
 that were changed or deleted. If the field Reset is true, a complete listing
 begins, and replaces all earlier data.
+
+With -type=status, COMMAND runs only when a problem of "consul status" begins or
+ends, and receives its cause and remedy. A status that cannot be read is also a
+problem. Without COMMAND, the current problems are printed regardless of -for.
 
 COMMAND runs in a shell unless -shell=false is set, and also receives Ctrl-C.
 When the watch stops, a running COMMAND gets 3 seconds to finish. It then
@@ -94,6 +99,7 @@ $ consul watch -type=key -key=app/port
 	c.Flags.StringVar(&c.state, "state", "", "include only checks in `STATE`: any, passing, warning or critical (type checks)")
 	c.Flags.StringVar(&c.name, "name", "", "include only events called `NAME` (type event)")
 	c.Flags.StringVar(&c.filter, "filter", "", "filter `EXPRESSION`, for types that return a list")
+	c.Flags.DurationVar(&c.hold, "for", watchplan.DefaultHold, "report a problem or a recovery once it has lasted for `DURATION` (type status)")
 	c.Flags.BoolVar(&c.shell, "shell", true, "run COMMAND in $SHELL")
 	return c
 }
@@ -136,6 +142,9 @@ func (c *watchCommand) Run(args []string) int {
 			return 1
 		}
 		cfg.HttpClient.Transport = &tokenTransport{next: cfg.HttpClient.Transport, anonymous: anonymous, path: cfg.TokenFile, ui: c.UI}
+	}
+	if plan.Type == watchplan.StatusType {
+		return c.watchStatus(ctx, agent, plan.Hold, handler)
 	}
 	if c.changes {
 		return c.watchChanges(ctx, agent, cfg.HttpClient, handler)
@@ -187,6 +196,9 @@ func (c *watchCommand) params() map[string]any {
 	}
 	if c.passing != nil {
 		params["passingonly"] = *c.passing
+	}
+	if cli.IsGiven(c.Flags, "for") {
+		params["for"] = c.hold.String()
 	}
 	if c.notCritical {
 		params["notcritical"] = true
