@@ -28,7 +28,7 @@ type DNSExplanation struct {
 	Reason  string // the text of the Extended DNS Error
 
 	Instances   []DNSInstance
-	Incomplete  string          // why instances may be missing from the list
+	Incomplete  string          // why the real response may differ, or instances may be missing
 	Lacks       []DNSPermission // of the DNS token, in this datacenter
 	Anonymous   bool            // DNS uses the anonymous token
 	HiddenThere bool            // the servers hide instances of another datacenter or a peer from the DNS token
@@ -48,6 +48,7 @@ type DNSInstance struct {
 	Tags              []string
 	Returned          bool
 	Reason            string
+	Check             string // the ID of the check that removes the instance, if one does
 }
 
 // DNSPermission is the permission to read a service or a node.

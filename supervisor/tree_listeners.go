@@ -62,18 +62,15 @@ func (b *builder) dns() actor.Producer {
 		DNS:        b.cfg.Settings.DNS,
 		LAN:        &b.lan,
 		Remote:     b.remoteCatalog(b.dnsAccess),
-		As: func(token string) (acl.Rights, *dns.RemoteCatalog) {
-			access := b.invoker.As(acl.Token(token))
-			return access.Rights(), b.remoteCatalog(func() dispatch.Access { return access })
+		As: func(token string) dns.Caller {
+			access := func() dispatch.Access { return b.invoker.As(acl.Token(token)) }
+			return dns.Caller{Rights: access().Rights(), Remote: b.remoteCatalog(access), Execute: executeQuery(access)}
 		},
 
 		Responder:         &b.responder,
 		TranslateWANAddrs: b.cfg.TranslateWANAddrs,
 		IPv6:              wire.HasIPv6(b.cfg.Node.Address, b.cfg.Node.TaggedAddresses[wire.TaggedAddressLANIPv6]),
-		Execute: func(ctx context.Context, args *wire.PreparedQueryExecuteRequest) (*wire.PreparedQueryExecuteResponse, error) {
-			reply := new(wire.PreparedQueryExecuteResponse)
-			return reply, dispatch.Do(ctx, b.dnsAccess(), dispatch.PreparedQueryExecute, args, reply)
-		},
+		Execute:           executeQuery(b.dnsAccess),
 		QueryNames: func(ctx context.Context, dc string) (names []string, err error) {
 			var reply wire.IndexedPreparedQueries
 			args := &wire.DCSpecificRequest{Datacenter: dc, QueryOptions: wire.QueryOptions{AllowStale: true}}
@@ -84,6 +81,13 @@ func (b *builder) dns() actor.Producer {
 			return names, err
 		},
 	})
+}
+
+func executeQuery(access func() dispatch.Access) func(context.Context, *wire.PreparedQueryExecuteRequest) (*wire.PreparedQueryExecuteResponse, error) {
+	return func(ctx context.Context, args *wire.PreparedQueryExecuteRequest) (*wire.PreparedQueryExecuteResponse, error) {
+		reply := new(wire.PreparedQueryExecuteResponse)
+		return reply, dispatch.Do(ctx, access(), dispatch.PreparedQueryExecute, args, reply)
+	}
 }
 
 // remoteCatalog returns the functions with which DNS looks up names at other servers.

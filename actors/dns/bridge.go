@@ -357,6 +357,9 @@ func (s *server) authorize(q *query) error {
 	if u, ok := q.rights.(*acl.Unresolved); ok {
 		return u.Err
 	}
+	if q.trace != nil {
+		q.trace.dns, q.rights = q.rights, q.trace
+	}
 	return nil
 }
 

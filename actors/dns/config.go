@@ -71,8 +71,8 @@ type Config struct {
 	// only the end of a query's name gets the answer NOERROR instead of NXDOMAIN.
 	QueryNames func(ctx context.Context, dc string) ([]string, error)
 
-	// As returns the permissions of a token, and the servers' catalog as that token reads it. Required with Responder.
-	As func(token string) (acl.Rights, *RemoteCatalog)
+	// As returns the caller with a token. Required with Responder.
+	As func(token string) Caller
 
 	// DNS has the settings until the first Reconfigure.
 	DNS messages.DNSConfig

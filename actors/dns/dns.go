@@ -18,7 +18,7 @@
 // answer.go and the files answer_*.go create the records from the lookup, the view and
 // the settings. locality.go and weights.go choose and order a service's instances. size.go
 // leaves out the records that do not fit. recurse.go forwards queries to recursors.
-// reason.go says why a response has no answers, and explain.go traces a query for an operator.
+// reason.go says why a response has no answers, and explain.go and trace.go explain a query to an operator.
 //
 // A response stays valid until one of the catalog rows changes that it was made from. It
 // is cached for both protocols (response_cache.go). In addition, each goroutine that

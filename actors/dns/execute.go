@@ -30,15 +30,20 @@ func (s *server) executeFunc(lower *dns.Msg, client netip.Addr, set *settings) f
 	source := querySource(lower, client)
 	return func(name, dc string) (*wire.PreparedQueryExecuteResponse, error) {
 		found, err := s.fetchOrRecall(lookup{kind: kindQuery, name: name, datacenter: dc}, set, func() (remoteResult, error) {
-			found, err := s.executeUncached(client, &wire.PreparedQueryExecuteRequest{
-				Datacenter: dc, QueryIDOrName: name,
-				Source:       wire.QuerySource{Ip: source},
-				Agent:        wire.QuerySource{Datacenter: s.cfg.Datacenter, Node: s.cfg.NodeName},
-				QueryOptions: wire.QueryOptions{AllowStale: set.AllowStale},
-			}, set)
+			args := executeRequest(name, dc, s.cfg.Datacenter, s.cfg.NodeName, set)
+			args.Source.Ip = source
+			found, err := s.executeUncached(client, args, set)
 			return remoteResult{query: found}, err
 		})
 		return found.query, err
+	}
+}
+
+// executeRequest returns the request for a prepared query in the datacenter dc, from the agent on a node.
+func executeRequest(name, dc, ownDatacenter, node string, set *settings) *wire.PreparedQueryExecuteRequest {
+	return &wire.PreparedQueryExecuteRequest{
+		Datacenter: dc, QueryIDOrName: name, Agent: wire.QuerySource{Datacenter: ownDatacenter, Node: node},
+		QueryOptions: wire.QueryOptions{AllowStale: set.AllowStale},
 	}
 }
 

@@ -16,82 +16,24 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// trace records which rule removes each instance from a response. It is nil unless the query is being explained.
-type trace struct {
-	found   wire.CheckServiceNodes
-	dropped map[instanceKey]string
+// Caller reads the catalog with the token of a client that wants a query explained. Its fields correspond to those of Config.
+type Caller struct {
+	Rights  acl.Rights
+	Remote  *RemoteCatalog
+	Execute func(context.Context, *wire.PreparedQueryExecuteRequest) (*wire.PreparedQueryExecuteResponse, error)
 }
 
-type instanceKey struct{ node, id string }
-
-func keyOf(inst *wire.CheckServiceNode) instanceKey {
-	return instanceKey{inst.Node.Node, inst.Service.ID}
+// explainer runs one traced query, and compares its instances with the ones that the caller can read.
+type explainer struct {
+	*messages.DNSExplanation
+	q         *query
+	l         lookup
+	caller    Caller
+	elsewhere bool // the lookup is for another datacenter or a peer, so only the servers know what a token may read
+	lacking   map[acl.Right]bool
 }
 
-func keysOf(all wire.CheckServiceNodes) map[instanceKey]bool {
-	keys := make(map[instanceKey]bool, len(all))
-	for i := range all {
-		keys[keyOf(&all[i])] = true
-	}
-	return keys
-}
-
-// begin records the instances that a lookup starts with.
-func (t *trace) begin(found wire.CheckServiceNodes) {
-	if t != nil {
-		t.found = found
-	}
-}
-
-// keep returns the instances that a rule has left. It records why the others are missing, unless an earlier rule has removed them.
-func (t *trace) keep(rest []*wire.CheckServiceNode, why func(*wire.CheckServiceNode) string) []*wire.CheckServiceNode {
-	if t == nil {
-		return rest
-	}
-	kept := make(map[instanceKey]bool, len(rest))
-	for _, inst := range rest {
-		kept[keyOf(inst)] = true
-	}
-	for i := range t.found {
-		if key := keyOf(&t.found[i]); !kept[key] && t.dropped[key] == "" {
-			t.dropped[key] = why(&t.found[i])
-		}
-	}
-	return rest
-}
-
-func because(text string) func(*wire.CheckServiceNode) string {
-	return func(*wire.CheckServiceNode) string { return text }
-}
-
-func failingCheck(inst *wire.CheckServiceNode) string {
-	check := servicehealth.Reason(inst.Checks)
-	if servicehealth.IsMaintenance(check) {
-		return servicehealth.Gist(check)
-	}
-	return stateWords[servicehealth.StateOf(inst.Checks)] + ": " + servicehealth.Gist(check)
-}
-
-// unusable returns why an instance's address is not in the response, or else the given text.
-func (q *query) unusable(text string) func(*wire.CheckServiceNode) string {
-	return func(inst *wire.CheckServiceNode) string {
-		if canAnswer(q, inst) {
-			return text
-		}
-		return "no address for " + dns.Type(q.qtype).String() + " records"
-	}
-}
-
-// traceAddresses records which instances have their address in a response.
-func (q *query) traceAddresses(instances []*wire.CheckServiceNode, r *response) {
-	onlyAddresses := len(r.answer) > 0 && hasAddress(r.answer[:1])
-	q.trace.keep(slices.DeleteFunc(slices.Clone(instances), func(inst *wire.CheckServiceNode) bool {
-		_, isAddress := parseAddr(instanceHost(q, inst))
-		return !canAnswer(q, inst) || onlyAddresses && !isAddress
-	}), q.unusable("it has a hostname, and other instances have IP addresses"))
-}
-
-// explain implements messages.DNSResponder. It runs the query with the DNS token, but bypasses the response cache and the recursors.
+// explain implements messages.DNSResponder. It bypasses the response cache and the recursors.
 func (s *server) explain(ctx context.Context, req messages.DNSQuestion) (*messages.DNSExplanation, error) {
 	name, valid := domainName(strings.ToLower(req.Name))
 	qtype := dns.StringToType[strings.ToUpper(req.Type)]
@@ -100,28 +42,31 @@ func (s *server) explain(ctx context.Context, req messages.DNSQuestion) (*messag
 	}
 	question := new(dns.Msg).SetQuestion(name, qtype)
 	q := s.newQuery(question, req.Client, s.currentSettings())
-	q.tooOld, q.resolveExternal, q.trace = q.set.tooOld(s.age(q.set, q.now)), nil, &trace{dropped: map[instanceKey]string{}}
-	s.addPreparedQueries(q, question, req.Client)
-
 	var l lookup
 	if labels, _, ok := s.zone.domains.find(name); ok {
 		l = q.set.parse(labels)
 	} else if addr, ok := parseReverse(name); ok {
 		l = lookup{kind: kindReverse, name: addr.String()}
 	}
-	caller, catalog := s.cfg.As(req.Token)
-	needed := l.permissions()
-	for _, right := range needed {
-		if err := endpoint.May(caller, right); err != nil {
-			return nil, err
-		}
-	}
-
 	e := &messages.DNSExplanation{
 		Name: name, Type: dns.Type(qtype).String(), Domain: s.zone.domain, Listening: len(s.cfg.Addrs) > 0,
 		Lookup:    messages.DNSLookup{Kind: kindNames[l.kind], Name: l.name, Tags: l.appendTags([]string{}), Port: l.port, Datacenter: l.datacenter, Peer: l.peer},
 		Instances: []messages.DNSInstance{}, Lacks: []messages.DNSPermission{},
 	}
+	l.datacenter = cmp.Or(l.datacenter, s.zone.datacenter)
+	x := &explainer{e, q, l, s.cfg.As(req.Token), l.peer != "" || l.datacenter != s.zone.datacenter, map[acl.Right]bool{}}
+	for _, right := range x.permissions() {
+		if err := endpoint.May(x.caller.Rights, right); err != nil {
+			return nil, err
+		}
+	}
+
+	q.tooOld, q.resolveExternal = q.set.tooOld(s.age(q.set, q.now)), nil
+	q.trace = &trace{dropped: map[instanceKey]string{}, dns: &acl.Unresolved{}, caller: x.caller.Rights}
+	s.addPreparedQueries(q, question, req.Client)
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Limits.RemoteTimeout+executeTimeout)
+	defer cancel()
+	x.shareRequests(ctx, s.cfg.Datacenter, s.cfg.NodeName)
 	r, _ := s.answer(q)
 	switch {
 	case r != nil:
@@ -132,23 +77,7 @@ func (s *server) explain(ctx context.Context, req messages.DNSQuestion) (*messag
 		r = &response{rcode: dns.RcodeRefused, why: noRecursors}
 	}
 	e.Code, e.Records, e.Cause, e.Reason = dns.RcodeToString[r.rcode], len(r.answer), r.why.cause, r.why.text
-	if grant, ok := q.rights.(*acl.Grant); ok {
-		e.Anonymous = grant.Anonymous
-	}
-	x := &explainer{DNSExplanation: e, q: q, l: l, caller: caller, remote: l.datacenter != "" && l.datacenter != s.zone.datacenter, lacking: map[acl.Right]bool{}}
-	if l.kind != kindReverse {
-		x.lacks(needed...)
-	}
-	if l.listsInstances() {
-		ctx, cancel := context.WithTimeout(ctx, s.cfg.Limits.RemoteTimeout)
-		defer cancel()
-		x.l.datacenter = cmp.Or(l.datacenter, s.zone.datacenter)
-		x.addUnseen(ctx, catalog)
-	}
-	x.addFound()
-	slices.SortFunc(e.Instances, func(a, b messages.DNSInstance) int {
-		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
-	})
+	x.addInstances(ctx)
 	return e, nil
 }
 
@@ -161,39 +90,126 @@ func (l lookup) listsInstances() bool {
 	return l.kind == kindService || l.kind == kindConnect || l.kind == kindIngress || l.kind == kindAPIGateway
 }
 
-// permissions returns what a token needs to read the object that a lookup names.
-func (l lookup) permissions() []acl.Right {
+// permissions returns what a token needs to read the service or node in the name.
+func (x *explainer) permissions() []acl.Right {
 	switch {
-	case l.listsInstances(), l.kind == kindVirtual:
-		return []acl.Right{acl.ServiceRead(l.name)}
-	case l.kind == kindNode:
-		return []acl.Right{acl.NodeRead(l.name)}
-	case l.kind == kindReverse:
-		return []acl.Right{acl.NodeReadAll, acl.ServiceReadAll}
+	case x.elsewhere:
+		return nil
+	case x.l.listsInstances(), x.l.kind == kindVirtual:
+		return []acl.Right{acl.ServiceRead(x.l.name)}
+	case x.l.kind == kindNode:
+		return []acl.Right{acl.NodeRead(x.l.name)}
 	default:
 		return nil
 	}
 }
 
-// explainer compares the instances that a query has found with the ones that the caller can read.
-type explainer struct {
-	*messages.DNSExplanation
-	q      *query
-	l      lookup
-	caller acl.Rights
-	remote bool // the lookup is for another datacenter, where both tokens can have other permissions
+// shareRequests makes the query repeat each request to a server with the caller's token, and keep only the data in both responses.
+func (x *explainer) shareRequests(ctx context.Context, datacenter, node string) {
+	q := x.q
+	if ask := q.askRemote; ask != nil {
+		q.askRemote = func(l lookup) (*remoteAnswer, error) {
+			found, err := ask(l)
+			if err != nil {
+				return nil, err
+			}
+			own, err := x.caller.Remote.ask(ctx, l, q.set)
+			if err != nil {
+				return nil, x.failed(err)
+			}
+			x.HiddenThere = x.HiddenThere || x.elsewhere && own.foundNode != nil && found.foundNode == nil
+			shared := &remoteAnswer{
+				foundInstances: x.common(found.foundInstances, own.foundInstances),
+				foundName:      ifEqual(q.trace, found.foundName, own.foundName), foundVirtual: ifEqual(q.trace, found.foundVirtual, own.foundVirtual),
+			}
+			if ifEqual(q.trace, found.foundNode != nil, own.foundNode != nil) {
+				shared.foundNode = found.foundNode
+			}
+			return shared, nil
+		}
+	}
+	if execute := q.executeQuery; execute != nil {
+		q.executeQuery = func(name, dc string) (*wire.PreparedQueryExecuteResponse, error) {
+			found, err := execute(name, dc)
+			if err != nil {
+				return nil, err
+			}
+			own, err := x.caller.Execute(ctx, executeRequest(name, dc, datacenter, node, q.set))
+			if err != nil {
+				return nil, x.failed(err)
+			}
+			shared := *found
+			if own.Datacenter != found.Datacenter { // their nodes can have the same names
+				own.Nodes = nil
+			}
+			if found.Datacenter == datacenter { // a query with a limit picks other instances each time
+				local := slices.DeleteFunc(slices.Clone(found.Nodes), func(inst wire.CheckServiceNode) bool { return inst.Node.PeerName != "" })
+				own.Nodes = slices.Concat(own.Nodes, (&query{rights: x.caller.Rights}).visible(local))
+			}
+			shared.Nodes = x.common(found.Nodes, own.Nodes)
+			return &shared, nil
+		}
+	}
+	if !x.caller.Rights.Allows(acl.Right{Resource: acl.QueryResource, Access: acl.ReadAll}) {
+		q.queryNames = nil
+	}
+}
 
-	readable map[instanceKey]bool // by the caller, according to the servers
-	lacking  map[acl.Right]bool
+func (x *explainer) failed(err error) error {
+	if !errors.Is(err, wire.ErrNoDCPath) {
+		x.Incomplete = "a request with your token has failed: " + err.Error()
+	}
+	return err
+}
+
+// common returns the instances of the DNS token's response that the caller's response also has.
+func (x *explainer) common(found, own wire.CheckServiceNodes) wire.CheckServiceNodes {
+	readable := keysOf(own)
+	shared := slices.DeleteFunc(slices.Clone(found), func(inst wire.CheckServiceNode) bool { return !readable[keyOf(&inst)] })
+	x.q.trace.withheld = x.q.trace.withheld || len(shared) < len(found)
+	return shared
+}
+
+// ifEqual returns a value of the DNS token's response if the caller's response has the same, and otherwise the zero value.
+func ifEqual[T comparable](t *trace, found, own T) (shared T) {
+	if found == own {
+		return found
+	}
+	t.withheld = t.withheld || found != shared
+	return shared
+}
+
+// addInstances completes the explanation after the query has run.
+func (x *explainer) addInstances(ctx context.Context) {
+	t := x.q.trace
+	if grant, ok := t.dns.(*acl.Grant); ok {
+		x.Anonymous = grant.Anonymous
+	}
+	x.lacks(x.permissions()...)
+	for i := range t.found {
+		x.add(&t.found[i], t.dropped[keyOf(&t.found[i])])
+	}
+	if x.l.listsInstances() {
+		x.addUnseen(ctx)
+	}
+	slices.SortFunc(x.Instances, func(a, b messages.DNSInstance) int {
+		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
+	})
+	// As in the other routes, a client without a token does not learn whether anything is hidden.
+	if grant, ok := t.caller.(*acl.Grant); ok && grant.Anonymous && !acl.Unlimited(grant) {
+		x.Incomplete = cmp.Or(x.Incomplete, "you have passed no token, and the DNS token may read more than the anonymous one")
+	} else if t.withheld {
+		x.Incomplete = cmp.Or(x.Incomplete, "the DNS token can read more than your token")
+	}
 }
 
 // lacks reports whether the DNS token lacks one of these permissions, and adds those to the explanation.
 func (x *explainer) lacks(rights ...acl.Right) (missing bool) {
-	if _, unresolved := x.q.rights.(*acl.Unresolved); unresolved || x.remote {
+	if _, unresolved := x.q.trace.dns.(*acl.Unresolved); unresolved || x.elsewhere {
 		return false
 	}
 	for _, right := range rights {
-		if x.q.allows(right) {
+		if x.q.trace.dns.Allows(right) {
 			continue
 		}
 		missing = true
@@ -207,30 +223,31 @@ func (x *explainer) lacks(rights ...acl.Right) (missing bool) {
 
 func (x *explainer) add(inst *wire.CheckServiceNode, why string) {
 	if x.Records == 0 {
-		why = cmp.Or(why, x.Reason, "the response has no records")
+		why = cmp.Or(why, x.Reason)
+	}
+	check := ""
+	if c := servicehealth.Reason(inst.Checks); c != nil && why == failingCheck(inst) {
+		check = c.CheckID
 	}
 	x.Instances = append(x.Instances, messages.DNSInstance{
 		Node: inst.Node.Node, ID: inst.Service.ID, Address: cmp.Or(inst.Service.Address, inst.Node.Address),
-		Tags: append([]string{}, inst.Service.Tags...), Returned: why == "", Reason: why,
+		Tags: append([]string{}, inst.Service.Tags...), Returned: why == "", Reason: why, Check: check,
 	})
 }
 
 // addUnseen adds the instances that the caller can read, but that the query has not found.
-func (x *explainer) addUnseen(ctx context.Context, catalog *RemoteCatalog) {
+func (x *explainer) addUnseen(ctx context.Context) {
 	anyTag := x.l
 	anyTag.tag, anyTag.moreTags = "", ""
-	all, err := catalog.ask(ctx, anyTag, x.q.set)
+	all, err := x.caller.Remote.ask(ctx, anyTag, x.q.set)
 	tagged := all
 	if err == nil && x.l.hasTags() {
-		tagged, err = catalog.ask(ctx, x.l, x.q.set)
+		tagged, err = x.caller.Remote.ask(ctx, x.l, x.q.set)
 	}
 	if err != nil {
-		if !errors.Is(err, wire.ErrNoDCPath) {
-			x.Incomplete = "the servers have not listed the instances: " + err.Error()
-		}
+		_ = x.failed(err)
 		return
 	}
-	x.readable = keysOf(all.foundInstances)
 	found, hasTags := keysOf(x.q.trace.found), keysOf(tagged.foundInstances)
 	for i := range all.foundInstances {
 		inst := &all.foundInstances[i]
@@ -242,27 +259,11 @@ func (x *explainer) addUnseen(ctx context.Context, catalog *RemoteCatalog) {
 			x.add(inst, "it lacks "+x.l.tagWords())
 		case x.Cause == messages.DNSUnavailable:
 			x.add(inst, "")
-		case x.remote || x.l.peer != "":
+		case x.elsewhere:
 			x.HiddenThere = true
 			x.add(inst, "hidden from the DNS token")
 		default:
 			x.add(inst, "not yet in this agent's copy of the catalog")
 		}
-	}
-}
-
-// addFound adds the instances that the query has found, and removes what the response would reveal about the ones that the caller may
-// not read.
-func (x *explainer) addFound() {
-	visible := (&query{rights: x.caller}).visible(x.q.trace.found)
-	if x.remote {
-		visible = slices.DeleteFunc(slices.Clone(visible), func(inst wire.CheckServiceNode) bool { return !x.readable[keyOf(&inst)] })
-	}
-	if len(visible) < len(x.q.trace.found) {
-		x.Incomplete = cmp.Or(x.Incomplete, "the DNS token can read instances that your token cannot")
-		x.Records, x.Cause, x.Reason = min(x.Records, 1), "", ""
-	}
-	for i := range visible {
-		x.add(&visible[i], x.q.trace.dropped[keyOf(&visible[i])])
 	}
 }

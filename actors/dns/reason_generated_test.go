@@ -80,12 +80,12 @@ func modelServer(t *testing.T, all []modelInstance, dnsToken modelToken, onlyPas
 			}
 		}), health)
 	}
-	s.cfg.As = func(token string) (acl.Rights, *RemoteCatalog) {
+	s.cfg.As = func(token string) Caller {
 		caller := modelToken(strings.Fields(token))
-		return caller, &RemoteCatalog{Instances: func(_ context.Context, args *wire.ServiceSpecificRequest) (wire.CheckServiceNodes, error) {
+		return Caller{Rights: caller, Remote: &RemoteCatalog{Instances: func(_ context.Context, args *wire.ServiceSpecificRequest) (wire.CheckServiceNodes, error) {
 			q := &query{view: s.store.View(), rights: caller, deps: newDependencies()}
 			return localCatalog{}.instances(q, lookup{kind: kindService, name: args.ServiceName, tag: strings.Join(args.ServiceTags, "")}), nil
-		}}
+		}}}
 	}
 	return s.handler(t)
 }
@@ -183,6 +183,7 @@ func TestGeneratedReasons(t *testing.T) {
 		all, dnsToken, caller, onlyPassing := generateInstances(r, 0), modelToken(someOf(r, names, 80)), modelToken(someOf(r, names, 85)), r.IntN(3) == 0
 		otherHidden := where(generateInstances(r, 100), func(i modelInstance) bool { return !dnsToken.reads(i) })
 		h, twin := modelServer(t, all, dnsToken, onlyPassing), modelServer(t, append(where(all, dnsToken.reads), otherHidden...), dnsToken, onlyPassing)
+		forCaller := modelServer(t, where(all, caller.reads), dnsToken, onlyPassing)
 		for range 20 {
 			q := modelQuestion{pick(r, modelServices[:3]...), pick(r, "", "", "v1", "v2"), pick(r, "A", "AAAA", "SRV"), r.IntN(4) == 0, onlyPassing}
 			ofService := where(all, func(i modelInstance) bool { return i.service == q.service })
@@ -195,7 +196,7 @@ func TestGeneratedReasons(t *testing.T) {
 			if reasonIn(m) != reasonIn(other) || !isCNAME && !slices.Equal(formatAnswer(m), formatAnswer(other)) {
 				t.Fatalf("seed %d, %+v: hidden instances change the response from\n%v\nto\n%v", seed, q, m, other)
 			}
-			if err := checkExplanation(h, q, ofService, dnsToken, caller, m); err != nil {
+			if err := checkExplanation(h, q, ofService, dnsToken, caller, respondWithEDNS(t, forCaller, q.name(), q.qtype, 4096)); err != nil {
 				t.Fatalf("seed %d, %+v, DNS token %v, caller %v, instances %+v: %v", seed, q, dnsToken, caller, ofService, err)
 			}
 		}
@@ -205,6 +206,7 @@ func TestGeneratedReasons(t *testing.T) {
 	}
 }
 
+// checkExplanation compares an explanation with m, the response from a catalog that has only what the caller may read.
 func checkExplanation(h *server, q modelQuestion, ofService []modelInstance, dnsToken, caller modelToken, m *dns.Msg) error {
 	e, err := h.explain(context.Background(), messages.DNSQuestion{Name: q.name(), Type: q.qtype, Token: strings.Join(caller, " ")})
 	if mayRead := slices.Contains(caller, q.service); err != nil || !mayRead {
@@ -214,12 +216,11 @@ func checkExplanation(h *server, q modelQuestion, ofService []modelInstance, dns
 		return nil
 	}
 	readable := where(ofService, caller.reads)
-	withheld := slices.ContainsFunc(ofService, func(i modelInstance) bool { return dnsToken.reads(i) && q.tagged(i) && !caller.reads(i) })
-	wantReason, wantRecords := reasonIn(m), len(m.Answer)
-	if withheld {
-		wantReason, wantRecords = "", min(wantRecords, 1)
+	withheld := where(ofService, func(i modelInstance) bool { return dnsToken.reads(i) && !caller.reads(i) })
+	if e.Incomplete == "" && slices.ContainsFunc(withheld, q.tagged) || e.Incomplete != "" && len(withheld) == 0 {
+		return fmt.Errorf("the note is %q, but %+v are withheld", e.Incomplete, withheld)
 	}
-	if e.Code != dns.RcodeToString[m.Rcode] || e.Reason != wantReason || e.Records != wantRecords || (e.Incomplete != "") != withheld || len(e.Instances) != len(readable) {
+	if e.Code != dns.RcodeToString[m.Rcode] || e.Reason != reasonIn(m) || e.Records != len(m.Answer) || len(e.Instances) != len(readable) {
 		return fmt.Errorf("explained as %+v, but the response is %v", e, m)
 	}
 	for _, i := range readable {

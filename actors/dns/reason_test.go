@@ -38,7 +38,9 @@ func respondWithEDNS(t testing.TB, h *server, name, qtype string, size uint16) *
 func TestReasons(t *testing.T) {
 	maintenance := check("b", "cart-1", "critical")
 	maintenance.Check.CheckID = wire.ServiceMaintPrefix + "cart-1"
-	s := newFixture(t, func(cfg *Config) { cfg.Remote, cfg.Limits, cfg.DNS.MultipleTags = new(fakeDatacenter).catalog(), DefaultLimits(), true }).put(t,
+	s := newFixture(t, func(cfg *Config) {
+		cfg.Remote, cfg.Limits, cfg.DNS.MultipleTags = new(fakeDatacenter).catalog(), DefaultLimits(), true
+	}).put(t,
 		node("a", "10.0.0.1"), node("b", "10.0.0.2"), node("c", "10.0.0.3"),
 		service("a", "shop", 1, withTags("v1")), service("b", "shop", 1, withTags("v0")), check("b", "shop-1", "critical"),
 		service("a", "db", 1), service("b", "db", 1), service("c", "db", 1),

@@ -70,7 +70,7 @@ func (c *troubleshootDNSCommand) Run(args []string) int {
 	if err != nil {
 		return c.RequestFailed("explaining the query", err)
 	}
-	report.Remedies = dnsRemedies(agent.Catalog(), &report.DNSExplanation)
+	report.Remedies = dnsRemedies(agent, &report.DNSExplanation)
 	c.Show(report, report.String())
 	if report.Records == 0 {
 		return cli.ExitNoMatch
@@ -88,12 +88,12 @@ func (r dnsReport) String() string {
 		add("Lookup", lookupWords(r.Lookup)+", type "+r.Type)
 	}
 	detail := r.Reason
-	if r.Records > 0 && r.Incomplete == "" {
+	if r.Records > 0 {
 		detail = plural.Count(r.Records, "record")
 	}
 	add("Response", strings.Trim(r.Code+": "+detail, ": "))
 	if r.Incomplete != "" {
-		add("Note", "The list of instances is incomplete: "+r.Incomplete)
+		add("Note", "This covers only what your token has read, so the real response can differ: "+r.Incomplete)
 	}
 	for _, remedy := range r.Remedies {
 		add("Remedy", remedy)

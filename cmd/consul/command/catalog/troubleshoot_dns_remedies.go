@@ -14,6 +14,8 @@ import (
 	"github.com/actor-consul/consul/actors/lib/util/nearest"
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 const (
@@ -21,26 +23,27 @@ const (
 	suggestTimeout = 3 * time.Second // for all requests that look for a similar name
 )
 
-// remedyByCause holds the remedy for a name without records, if no similar name exists. DOMAIN stands for the agent's domain.
+// remedyByCause holds the remedy for a name without records, if no similar name exists. DOMAIN stands for the agent's domain,
+// and NAME for the name of the service or query.
 var remedyByCause = map[messages.DNSCause]string{
 	messages.DNSInvalidName:       "Use a name such as SERVICE.service.DOMAIN, TAG.SERVICE.service.DOMAIN or NODE.node.DOMAIN.",
 	messages.DNSOutsideDomain:     "A service's name is SERVICE.service.DOMAIN. Names in other domains need the setting recursors.",
 	messages.DNSUnavailable:       "Run `consul status` for the cause and the remedy.",
 	messages.DNSUnknownDatacenter: "A service's name is SERVICE.service.DOMAIN. `consul catalog datacenters` lists the datacenters that can precede the domain.",
-	messages.DNSUnknownService:    "Register the service, or start its agent. `consul catalog services` lists the services that your token can read.",
+	messages.DNSUnknownService:    "Register the service, or start its agent. If you have, `consul status` shows why it is not in the catalog.",
 	messages.DNSUnknownNode:       "Start the node's agent. `consul catalog nodes` lists the nodes that your token can read.",
 	messages.DNSUnknownAddress:    "`consul catalog nodes` lists the addresses of the nodes.",
 	messages.DNSUnknownQuery:      "Create the query. GET /v1/query lists the prepared queries.",
-	messages.DNSEmptyQuery:        "Run this command for the query's service, and compare its instances with the query's conditions.",
+	messages.DNSEmptyQuery:        "GET /v1/query/NAME/explain shows the query's service and conditions. Run this command for that service.",
 	messages.DNSNotInMesh:         "Register a sidecar proxy for the service, or add it to the gateway's config entry.",
 	messages.DNSNoTag:             "Query a tag that an instance has, or add the tag to the service's registration.",
 	messages.DNSNoPort:            "Query a port that an instance has, or add it to Ports in the service's registration.",
-	messages.DNSUnhealthy:         "Fix the failing checks, or end the maintenance with `consul maint -disable`.",
+	messages.DNSUnhealthy:         "Fix the failing checks. `consul health NAME` shows their output.",
 	messages.DNSNoRecords:         "Query another record type, with -type.",
 }
 
 // dnsRemedies returns what to do about missing instances.
-func dnsRemedies(catalog *api.Catalog, e *messages.DNSExplanation) []string {
+func dnsRemedies(agent *api.Client, e *messages.DNSExplanation) []string {
 	remedies := []string{}
 	if !e.Listening {
 		remedies = append(remedies, "This agent has no DNS port. Set ports.dns, and restart it.")
@@ -58,7 +61,8 @@ func dnsRemedies(catalog *api.Catalog, e *messages.DNSExplanation) []string {
 		if len(e.Lacks) > maxRules {
 			rules = append(rules, fmt.Sprintf("and %d more", len(e.Lacks)-maxRules))
 		}
-		remedies = append(remedies, "The agent's DNS token (acl.tokens.dns) needs these rules, and no rule that denies them: "+strings.Join(rules, " "))
+		remedies = append(remedies, "The DNS token (acl.tokens.dns, or the policy agent-dns in a secure cluster) needs these rules, "+
+			"and no rule that denies them: "+strings.Join(rules, " "))
 	case hidden:
 		remedies = append(remedies, "The agent's DNS token (acl.tokens.dns) must be a global token that can read the service and its nodes there. "+
 			"For a peer, it must read all services and nodes.")
@@ -67,15 +71,15 @@ func dnsRemedies(catalog *api.Catalog, e *messages.DNSExplanation) []string {
 	if e.Cause != "" && !onlyHidden {
 		ctx, cancel := context.WithTimeout(context.Background(), suggestTimeout)
 		defer cancel()
-		general := strings.ReplaceAll(remedyByCause[e.Cause], "DOMAIN", strings.TrimSuffix(e.Domain, "."))
-		remedies = append(remedies, cmp.Or(suggest(ctx, catalog, e), general))
+		general := strings.NewReplacer("DOMAIN", strings.TrimSuffix(e.Domain, "."), "NAME", e.Lookup.Name).Replace(remedyByCause[e.Cause])
+		remedies = append(remedies, cmp.Or(suggest(ctx, agent, e), general))
 	}
 	return remedies
 }
 
-// suggest looks for the name that the user may have meant. It ignores errors, because the general remedy still applies.
-func suggest(ctx context.Context, catalog *api.Catalog, e *messages.DNSExplanation) string {
-	l := e.Lookup
+// suggest looks for a specific remedy, such as the name that the user may have meant. It ignores errors, because the general remedy still applies.
+func suggest(ctx context.Context, agent *api.Client, e *messages.DNSExplanation) string {
+	l, catalog := e.Lookup, agent.Catalog()
 	in := func(datacenter string) *api.QueryOptions {
 		return (&api.QueryOptions{Datacenter: datacenter, Peer: l.Peer, AllowStale: true}).WithContext(ctx)
 	}
@@ -94,7 +98,25 @@ func suggest(ctx context.Context, catalog *api.Catalog, e *messages.DNSExplanati
 			names = append(names, n.Node)
 		}
 		return didYouMean("node", l.Name, names)
-	case messages.DNSUnknownService, messages.DNSNoTag:
+	case messages.DNSUnknownQuery:
+		queries, _, _ := agent.PreparedQuery().List(in(l.Datacenter))
+		for _, q := range queries {
+			names = append(names, q.Name)
+		}
+		return didYouMean("query", l.Name, names)
+	case messages.DNSUnhealthy:
+		return endMaintenance(e.Instances)
+	case messages.DNSNoTag:
+		var tags []string
+		for _, inst := range e.Instances {
+			tags = append(tags, inst.Tags...)
+		}
+		if tag := strings.Join(l.Tags, "."); len(tag) > len("v10") { // a shorter one is more likely another version than a typo
+			if remedy := didYouMean("tag", tag, tags); remedy != "" {
+				return remedy
+			}
+		}
+	case messages.DNSUnknownService:
 	default:
 		return ""
 	}
@@ -107,20 +129,40 @@ func suggest(ctx context.Context, catalog *api.Catalog, e *messages.DNSExplanati
 			}
 		}
 	}
-	if len(e.Instances) > 0 {
-		var tags []string
-		for _, inst := range e.Instances {
-			tags = append(tags, inst.Tags...)
-		}
-		return didYouMean("tag", strings.Join(l.Tags, "."), tags)
+	switch {
+	case len(e.Instances) > 0:
+		return ""
+	case l.Peer != "" && len(names) == 0:
+		return "No service of this peer is visible. Check its name with `consul peering list`, and that it exports the service."
+	case hasName(names, l.Name):
+		return "The service is registered, but your token cannot read its nodes. Run this command with a token that has node:read."
+	case len(l.Tags) == 1 && hasName(names, l.Tags[0]):
+		return fmt.Sprintf("The tag comes before the service. Query %s.%s.service.%s", l.Name, l.Tags[0], e.Domain)
 	}
 	datacenters, _ := catalog.Datacenters()
 	for _, datacenter := range datacenters {
-		if l.Peer == "" && slices.ContainsFunc(servicesIn(datacenter), func(name string) bool { return strings.EqualFold(name, l.Name) }) {
+		if l.Peer == "" && datacenter != l.Datacenter && hasName(servicesIn(datacenter), l.Name) {
 			return fmt.Sprintf("The service is in %s. Query %s.service.%[1]s.%[3]s", datacenter, l.Name, e.Domain)
 		}
 	}
 	return didYouMean("service", l.Name, names)
+}
+
+// endMaintenance returns the command that ends the first maintenance that keeps an instance out of the response, or "".
+func endMaintenance(instances []messages.DNSInstance) string {
+	for _, inst := range instances {
+		switch {
+		case inst.Check == wire.NodeMaint:
+			return "To end the maintenance, run on " + inst.Node + ": consul maint -disable"
+		case strings.HasPrefix(inst.Check, wire.ServiceMaintPrefix):
+			return "To end the maintenance, run on " + inst.Node + ": consul maint -disable -service=" + inst.ID
+		}
+	}
+	return ""
+}
+
+func hasName(names []string, name string) bool {
+	return slices.ContainsFunc(names, func(other string) bool { return identity.Equal(name, other) })
 }
 
 func didYouMean(what, name string, known []string) string {
