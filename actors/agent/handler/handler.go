@@ -20,6 +20,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"sync/atomic"
@@ -264,6 +265,12 @@ func replaces(next, old messages.Watch) bool {
 	return sameQuery || reflect.DeepEqual(next, old)
 }
 
+func withoutToken(w messages.Watch) messages.Watch {
+	w.Query = maps.Clone(w.Query)
+	delete(w.Query, "token")
+	return w
+}
+
 // awaitReplaced waits until the handlers that this run replaces have ended, or until the run is stopped.
 func (r *run) awaitReplaced(retired []*run) {
 	for _, old := range retired {
@@ -273,7 +280,7 @@ func (r *run) awaitReplaced(retired []*run) {
 		overdue := time.AfterFunc(replaceGrace, old.terminate)
 		select {
 		case <-old.done:
-			if reflect.DeepEqual(r.watch, old.watch) { // after a failed handler or a restart of the actor
+			if reflect.DeepEqual(withoutToken(*r.watch), withoutToken(*old.watch)) { // after a failed handler, a new token or a restart of the actor
 				r.status = old.status
 			}
 		case <-r.ctx.Done():

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -127,15 +129,17 @@ func TestStatusWatch(t *testing.T) {
 	hook.await(t, "", "began too-few-instances web", "ended too-few-instances web")
 }
 
-// TestStatusWatchWithRejectedToken also checks that a watch keeps its open problems and undelivered events through a failed handler and
-// a restart of its actor.
+// TestStatusWatchWithRejectedToken also checks that a watch keeps its open problems and undelivered events through a new token, a failed
+// handler and a restart of its actor.
 func TestStatusWatchWithRejectedToken(t *testing.T) {
 	tier.Long(t)
 	t.Parallel()
 	const management, secret = "6b1f4a52-0c3e-4f7a-9d18-2e5c7a90b3d4", "7c1f4a52-0c3e-4f7a-9d18-2e5c7a90b3d5"
 	const atStart = "no-leader"
 	hook := newStatusHook(t)
-	args := append(agenttest.ACLs(management, "agent", "default"), hook.args(fmt.Sprintf(`for = "6s", token = %q`, secret))...)
+	file := filepath.Join(t.TempDir(), "token")
+	agenttest.Check(t, os.WriteFile(file, []byte("rejected"), 0o600))
+	args := append(agenttest.ACLs(management, "agent", "default"), hook.args(fmt.Sprintf(`for = "6s", token_file = %q`, file))...)
 	a := agenttest.StartServer(t, agenttest.Options{Token: management, Args: args})
 	if e := hook.await(t, atStart, "began status-unreadable"); !strings.Contains(e.Detail, "ACL not found") {
 		t.Errorf("got %+v", e)
@@ -145,6 +149,8 @@ func TestStatusWatchWithRejectedToken(t *testing.T) {
 	hook.failing = true
 	hook.mu.Unlock()
 	createToken(t, a, secret, `operator = "read"`)
+	agenttest.Check(t, os.WriteFile(file, []byte(secret), 0o600))
+	agenttest.Check(t, a.Manager().Agent().Reload())
 	a.Await("call the webhook again", func() bool {
 		hook.mu.Lock()
 		defer hook.mu.Unlock()
@@ -194,6 +200,8 @@ func TestMinInstances(t *testing.T) {
 		{[]string{"health", all}, 2, "secret   down      0/0      no instance is registered, but min-instances is 1", "proxy"},
 		{[]string{"health", some}, 2, "db has too few instances", "secret"},
 		{[]string{"health", some}, 2, "web      unknown", "web      degraded"},
+		{[]string{"health", all, "secret"}, 2, "no instance is registered, but min-instances is 1", "ACLs"},
+		{[]string{"health", some, "secret"}, 2, "No instances are registered", "min-instances"},
 		{[]string{"health", all, "db"}, 2, "db       degraded  1/1      1 of 1 passing, but min-instances is 2", "ACLs"},
 		{[]string{"health", some, "db"}, 2, "db has too few instances", "ACLs"},
 		{[]string{"health", all, "-passing=1", "db"}, 0, "healthy", "min-instances"},

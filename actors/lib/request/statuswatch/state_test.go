@@ -26,6 +26,8 @@ func statusOf(words string) (statusrpc.Status, error) {
 		case "ok":
 		case "error":
 			return statusrpc.Status{}, errors.New("ACL not found")
+		case "unchecked":
+			snapshot.Status.TokenUnchecked = true
 		case "follower":
 			snapshot.Status.Source = "s2"
 		case "crowd":
@@ -108,9 +110,12 @@ func TestEvents(t *testing.T) {
 		"readable but incomplete": {
 			"2m error, 2m status-incomplete", []string{"1m0s began status-unreadable", "3m0s ended status-unreadable", "3m0s began status-incomplete"},
 		},
-		"truncated list":  {"2m web, 2m crowd+web", []string{began}},
-		"hidden":          {"2m secret, 2m ok", []string{"1m0s began problems-hidden", "3m0s ended problems-hidden"}},
-		"failing handler": {"2m web!, 2m ok!, 1h ok", []string{"4m0s began too-few-instances web", "4m0s" + ended}},
+		"truncated list":              {"2m web, 2m crowd+web", []string{began}},
+		"hidden":                      {"2m secret, 2m ok", []string{"1m0s began problems-hidden", "3m0s ended problems-hidden"}},
+		"becomes hidden":              {"2m web, 2m secret", []string{began, "3m0s began problems-hidden"}},
+		"ends beside a hidden one":    {"2m secret+web, 2m secret", []string{began, "1m0s began problems-hidden", "3m0s" + ended}},
+		"rejected token in an outage": {"2m error, 2m unchecked+no-leader", []string{"1m0s began status-unreadable", "3m0s began no-leader"}},
+		"failing handler":             {"2m web!, 2m ok!, 1h ok", []string{"4m0s began too-few-instances web", "4m0s" + ended}},
 	} {
 		if got := play(t, time.Minute, tt.phases); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)

@@ -126,7 +126,7 @@ func (r *healthReader) readService(q healthQuery) {
 		checks = append(checks, n.Checks)
 	}
 	r.named, r.selected, r.services = true, q.selects(), []servicehealth.Service{servicehealth.NewService(q.service, checks)}
-	if q.minimum && len(r.instances) > 0 && r.err == nil {
+	if q.minimum && r.err == nil {
 		r.readMinimum(&r.services[0])
 	}
 }
@@ -136,7 +136,7 @@ func (r *healthReader) readService(q healthQuery) {
 func (r *healthReader) readMinimum(service *servicehealth.Service) {
 	var defaults struct{ Meta map[string]string }
 	_, err := r.agent.Raw().Query("/v1/config/service-defaults/"+service.Name, &defaults, r.options)
-	if response, ok := errors.AsType[api.StatusError](err); !ok || response.Code != http.StatusNotFound {
+	if response, ok := errors.AsType[api.StatusError](err); !ok || response.Code != http.StatusNotFound && response.Code != http.StatusForbidden {
 		r.err = err
 	}
 	if !servicehealth.DeclaresMinimum(defaults.Meta) {
