@@ -47,7 +47,11 @@ func refusalAdvice(refused api.StatusError, keyIsPrefix bool) string {
 		return ""
 	case right[4] != "", keyIsPrefix && right[1] == "key":
 		rule := RuleFor(right[1], right[2]+"-prefix", right[3])
-		return fmt.Sprintf("The token needs a policy with this rule, and no narrower rule that allows less: %s. %s", rule, giveToken)
+		advice := fmt.Sprintf("The token needs a policy with this rule, and no narrower rule that allows less: %s. %s", rule, giveToken)
+		if right[4] == "" {
+			advice += fmt.Sprintf(" `consul acl explain key:write-prefix %q` names such a rule.", right[3])
+		}
+		return advice
 	default:
 		return fmt.Sprintf("The token needs a policy with this rule: %s. %s", RuleFor(right[1], right[2], right[3]), giveToken)
 	}

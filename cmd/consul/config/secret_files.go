@@ -76,15 +76,17 @@ func (r *resolver) rejectVariable(key, token string) {
 	}
 }
 
+var errNoCredentials = errors.New(credentialsVariable + " is not set; add LoadCredential= to the systemd unit, or set the variable outside systemd")
+
 // CredentialPath expands a leading $CREDENTIALS_DIRECTORY in a path.
 func CredentialPath(path string, getenv func(string) string) (string, error) {
-	name, ok := strings.CutPrefix(path, "$"+credentialsVariable+"/")
+	name, ok := strings.CutPrefix(strings.Replace(path, "${"+credentialsVariable+"}", "$"+credentialsVariable, 1), "$"+credentialsVariable+"/")
 	if !ok {
 		return path, nil
 	}
 	dir := getenv(credentialsVariable)
 	if dir == "" {
-		return "", errors.New(credentialsVariable + " is not set; add LoadCredential= to the systemd unit, or set the variable outside systemd")
+		return "", errNoCredentials
 	}
 	return filepath.Abs(filepath.Join(dir, name))
 }

@@ -1,7 +1,9 @@
 package config
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 
 	"github.com/actor-consul/consul/messages/keyname"
@@ -64,8 +66,12 @@ func (d *decoder) sidecarSecrets(service *node, path string) {
 func (d *decoder) token(definition *node, path string) {
 	token, file := definition.last("token"), definition.last("token_file")
 	if file == nil {
-		if token != nil && variable().MatchString(fmt.Sprint(token.value)) {
+		isBlankFile := func(m member) bool { return keyname.Equal(m.name, "token_file") && m.value.value == "" }
+		switch {
+		case token != nil && variable().MatchString(fmt.Sprint(token.value)):
 			d.bad(token.line, "%s.token "+unexpandedText, path, "token_file")
+		case token == nil && slices.ContainsFunc(definition.value.([]member), isBlankFile):
+			d.bad(definition.line, "%s.token_file is empty; set it to a path, or remove it to use the agent's default token", path)
 		}
 		return
 	}
@@ -86,8 +92,10 @@ func (d *decoder) token(definition *node, path string) {
 			value = read
 		case anyUUID().MatchString(name): // the error would quote it
 			d.bad(file.line, "%s.token_file must be a path, not the token itself; save the token in a file", path)
-		default:
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, errNoCredentials):
 			d.unusable(file.line, path+".token_file", err)
+		default: // no other user could use its content
+			d.bad(file.line, "%s.token_file cannot be used: %s", path, err)
 		}
 	}
 	definition.remove("token") // an empty one

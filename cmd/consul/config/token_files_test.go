@@ -52,13 +52,15 @@ func TestUnusableTokens(t *testing.T) {
 	t.Chdir(write(t, map[string]string{"empty": "\r\n", "valid": "hush"}))
 	for name, place := range tokenPlaces {
 		for keys, want := range map[string]string{
-			`token_file = "missing"`:                  "token_file cannot be used: ",
-			`token_file = "empty"`:                    "empty is empty",
-			`token_file = "$CREDENTIALS_DIRECTORY/t"`: "add LoadCredential=",
-			`token_file = ["valid"]`:                  "must be one path",
-			`token_file = "` + pasted + `"`:           "not the token itself",
-			`token_file = "valid" token = "hush"`:     "cannot be combined with token",
-			`token = "${WEB_TOKEN:-hush}"`:            "set token_file to its path",
+			`token_file = "missing"`:                    "token_file cannot be used: ",
+			`token_file = "empty"`:                      "empty is empty",
+			`token_file = "$CREDENTIALS_DIRECTORY/t"`:   "add LoadCredential=",
+			`token_file = "${CREDENTIALS_DIRECTORY}/t"`: "add LoadCredential=",
+			`token_file = ""`:                           "token_file is empty",
+			`token_file = ["valid"]`:                    "must be one path",
+			`token_file = "` + pasted + `"`:             "not the token itself",
+			`token_file = "valid" token = "hush"`:       "cannot be combined with token",
+			`token = "${WEB_TOKEN:-hush}"`:              "set token_file to its path",
 		} {
 			got := loadError(t, "-dev", "-hcl", fmt.Sprintf(place.hcl, keys))
 			if !strings.Contains(got, want) || !strings.HasPrefix(got, "-hcl:1: ") || strings.Contains(got, "hush") || strings.Contains(got, pasted) {
@@ -96,6 +98,11 @@ func TestUnusableTokenFileIsAWarningForValidation(t *testing.T) {
 		_, warnings, err := Load(a)
 		if err != nil || !strings.Contains(fmt.Sprint(warnings), "token_file cannot be used by this user") {
 			t.Errorf("%s: %v, %v", name, warnings, err)
+		}
+		empty := args(t, "-dev", "-hcl", fmt.Sprintf(place.hcl, fmt.Sprintf("token_file = %q", write(t, map[string]string{"t": "\n"})+"/t")))
+		empty.Host.Validating = true
+		if _, _, err := Load(empty); err == nil {
+			t.Errorf("%s: an empty file is valid", name)
 		}
 		if paths, err := UsedPaths(a.Flags); err != nil || !slices.Contains(paths.Mentioned, "/missing token") {
 			t.Errorf("%s: the file is not among the used paths: %v", name, err)
