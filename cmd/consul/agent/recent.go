@@ -1,9 +1,9 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"hash/maphash"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -44,7 +44,8 @@ type recentSeries struct {
 	key        []string
 	labels     []metrics.Label
 	name, hash string
-	sum        uint64 // the hash by which recentMetrics finds it
+	shown      map[string]string // labels, shared by all summaries
+	sum        uint64            // the hash by which recentMetrics finds it
 
 	mu        sync.Mutex
 	intervals [2]recentValues // of an interval n at n%2
@@ -205,11 +206,12 @@ func (r *recentMetrics) sweep(now int64) {
 
 func newRecentSeries(kind seriesKind, key []string, labels []metrics.Label, sum uint64) *recentSeries {
 	name := strings.ReplaceAll(strings.Join(key, "."), " ", "_")
-	hash := name
+	hash, shown := name, make(map[string]string, len(labels))
 	for _, l := range labels {
+		shown[l.Name] = l.Value
 		hash += strings.ReplaceAll(";"+l.Name+"="+l.Value, " ", "_")
 	}
-	return &recentSeries{kind: kind, key: slices.Clone(key), labels: slices.Clone(labels), name: name, hash: hash, sum: sum}
+	return &recentSeries{kind: kind, key: slices.Clone(key), labels: slices.Clone(labels), name: name, hash: hash, shown: shown, sum: sum}
 }
 
 // DisplayMetrics returns the last complete interval, or the present one if there is no other.
@@ -239,24 +241,24 @@ func (r *recentMetrics) summary(interval int64) metrics.MetricsSummary {
 		Counters: []metrics.SampledValue{}, Samples: []metrics.SampledValue{},
 	}
 	r.mu.RLock()
-	defer r.mu.RUnlock()
-	for _, s := range r.series {
+	series := slices.AppendSeq(make([]*recentSeries, 0, len(r.series)), maps.Values(r.series))
+	r.mu.RUnlock()
+	slices.SortFunc(series, func(a, b *recentSeries) int { return strings.Compare(a.hash, b.hash) })
+	values := make([]recentValues, len(series))
+	for i, s := range series {
+		v := &values[i]
 		s.mu.Lock()
-		v := s.intervals[interval%2]
+		*v = s.intervals[interval%2]
 		s.mu.Unlock()
 		if v.interval != interval {
 			continue
 		}
-		labels := map[string]string{}
-		for _, l := range s.labels {
-			labels[l.Name] = l.Value
-		}
 		if s.kind == gaugeKind {
-			all.Gauges = append(all.Gauges, metrics.GaugeValue{Name: s.name, Hash: s.hash, Value: v.gauge, DisplayLabels: labels})
+			all.Gauges = append(all.Gauges, metrics.GaugeValue{Name: s.name, Hash: s.hash, Value: v.gauge, DisplayLabels: s.shown})
 			continue
 		}
 		value := metrics.SampledValue{
-			Name: s.name, Hash: s.hash, AggregateSample: &v.AggregateSample, Mean: v.Mean(), Stddev: v.Stddev(), DisplayLabels: labels,
+			Name: s.name, Hash: s.hash, AggregateSample: &v.AggregateSample, Mean: v.Mean(), Stddev: v.Stddev(), DisplayLabels: s.shown,
 		}
 		if s.kind == counterKind {
 			all.Counters = append(all.Counters, value)
@@ -264,9 +266,5 @@ func (r *recentMetrics) summary(interval int64) metrics.MetricsSummary {
 			all.Samples = append(all.Samples, value)
 		}
 	}
-	slices.SortFunc(all.Gauges, func(a, b metrics.GaugeValue) int { return cmp.Compare(a.Hash, b.Hash) })
-	byHash := func(a, b metrics.SampledValue) int { return cmp.Compare(a.Hash, b.Hash) }
-	slices.SortFunc(all.Counters, byHash)
-	slices.SortFunc(all.Samples, byHash)
 	return all
 }
