@@ -113,7 +113,7 @@ func TestEvents(t *testing.T) {
 		"truncated list":              {"2m web, 2m crowd+web", []string{began}},
 		"hidden":                      {"2m secret, 2m ok", []string{"1m0s began problems-hidden", "3m0s ended problems-hidden"}},
 		"becomes hidden":              {"2m web, 2m secret", []string{began, "3m0s began problems-hidden"}},
-		"ends beside a hidden one":    {"2m secret+web, 2m secret", []string{began, "1m0s began problems-hidden", "3m0s" + ended}},
+		"may be the hidden one":       {"2m secret+web, 2m secret, 2m ok", []string{began, "1m0s began problems-hidden", "5m0s" + ended, "5m0s ended problems-hidden"}},
 		"rejected token in an outage": {"2m error, 2m unchecked+no-leader", []string{"1m0s began status-unreadable", "3m0s began no-leader"}},
 		"failing handler":             {"2m web!, 2m ok!, 1h ok", []string{"4m0s began too-few-instances web", "4m0s" + ended}},
 	} {
