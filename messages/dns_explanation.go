@@ -22,8 +22,8 @@ type DNSExplanation struct {
 	Listening  bool   // the agent has a DNS port
 	Lookup     DNSLookup
 
-	Code    string // such as NXDOMAIN; empty if recursors would respond
-	Records int    // before the response is cut to a client's size
+	Code    string // such as NXDOMAIN; empty if recursors would respond, or the caller's request has failed
+	Records int    // before a_record_limit and a client's size apply
 	Cause   DNSCause
 	Reason  string // the text of the Extended DNS Error
 

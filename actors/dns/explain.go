@@ -77,6 +77,9 @@ func (s *server) explain(ctx context.Context, req messages.DNSQuestion) (*messag
 		r = &response{rcode: dns.RcodeRefused, why: noRecursors}
 	}
 	e.Code, e.Records, e.Cause, e.Reason = dns.RcodeToString[r.rcode], len(r.answer), r.why.cause, r.why.text
+	if e.Incomplete != "" { // the failure was the caller's, and DNS may still have a result
+		e.Code, e.Reason = "", "unknown"
+	}
 	x.addInstances(ctx)
 	return e, nil
 }
@@ -196,7 +199,7 @@ func (x *explainer) addInstances(ctx context.Context) {
 		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
 	})
 	// As in the other routes, a client without a token does not learn whether anything is hidden.
-	if grant, ok := t.caller.(*acl.Grant); ok && grant.Anonymous && !acl.Unlimited(grant) {
+	if grant, ok := t.caller.(*acl.Grant); ok && grant.Anonymous && (x.elsewhere || !grant.Allows(acl.ServiceReadAll) || !grant.Allows(acl.NodeReadAll)) {
 		x.Incomplete = cmp.Or(x.Incomplete, "you have passed no token, and the DNS token may read more than the anonymous one")
 	} else if t.withheld {
 		x.Incomplete = cmp.Or(x.Incomplete, "the DNS token can read more than your token")

@@ -15,6 +15,7 @@ import (
 	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/identity"
+	"github.com/actor-consul/consul/messages/statusrpc"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -24,7 +25,7 @@ const (
 )
 
 // remedyByCause holds the remedy for a name without records, if no similar name exists. DOMAIN stands for the agent's domain,
-// and NAME for the name of the service or query.
+// and NAME for the name of the query.
 var remedyByCause = map[messages.DNSCause]string{
 	messages.DNSInvalidName:       "Use a name such as SERVICE.service.DOMAIN, TAG.SERVICE.service.DOMAIN or NODE.node.DOMAIN.",
 	messages.DNSOutsideDomain:     "A service's name is SERVICE.service.DOMAIN. Names in other domains need the setting recursors.",
@@ -38,7 +39,6 @@ var remedyByCause = map[messages.DNSCause]string{
 	messages.DNSNotInMesh:         "Register a sidecar proxy for the service, or add it to the gateway's config entry.",
 	messages.DNSNoTag:             "Query a tag that an instance has, or add the tag to the service's registration.",
 	messages.DNSNoPort:            "Query a port that an instance has, or add it to Ports in the service's registration.",
-	messages.DNSUnhealthy:         "Fix the failing checks. `consul health NAME` shows their output.",
 	messages.DNSNoRecords:         "Query another record type, with -type.",
 }
 
@@ -81,11 +81,17 @@ func dnsRemedies(agent *api.Client, e *messages.DNSExplanation) []string {
 func suggest(ctx context.Context, agent *api.Client, e *messages.DNSExplanation) string {
 	l, catalog := e.Lookup, agent.Catalog()
 	in := func(datacenter string) *api.QueryOptions {
-		return (&api.QueryOptions{Datacenter: datacenter, Peer: l.Peer, AllowStale: true}).WithContext(ctx)
+		return (&api.QueryOptions{Datacenter: datacenter, AllowStale: true}).WithContext(ctx)
 	}
-	servicesIn := func(datacenter string) []string {
-		services, _, _ := catalog.Services(in(datacenter))
-		return slices.Sorted(maps.Keys(services))
+	switch {
+	case e.Cause == messages.DNSUnavailable:
+		return ""
+	case e.Incomplete != "" && len(e.Instances) == 0 && e.Cause != messages.DNSInvalidName && e.Cause != messages.DNSUnknownDatacenter:
+		return "Run this command with a token that can read more."
+	case l.Peer != "" && len(e.Instances) == 0:
+		return "Check the peer's name with `consul peering list`, and that the peer exports the service."
+	case l.Peer != "":
+		return "Change the registrations or repair the checks in the peer's cluster."
 	}
 	var names []string
 	switch e.Cause {
@@ -105,7 +111,8 @@ func suggest(ctx context.Context, agent *api.Client, e *messages.DNSExplanation)
 		}
 		return didYouMean("query", l.Name, names)
 	case messages.DNSUnhealthy:
-		return endMaintenance(e.Instances)
+		health := strings.TrimSuffix("consul health -datacenter="+l.Datacenter, " -datacenter=") + " " + statusrpc.ShellWord(l.Name)
+		return cmp.Or(endMaintenance(e.Instances), "Fix the failing checks. `"+health+"` shows their output.")
 	case messages.DNSNoTag:
 		var tags []string
 		for _, inst := range e.Instances {
@@ -116,11 +123,22 @@ func suggest(ctx context.Context, agent *api.Client, e *messages.DNSExplanation)
 				return remedy
 			}
 		}
+		fallthrough
 	case messages.DNSUnknownService:
+		return suggestService(e, catalog, in)
 	default:
 		return ""
 	}
-	names = servicesIn(l.Datacenter)
+}
+
+// suggestService looks for the service that a name may have meant. in returns the options for a datacenter.
+func suggestService(e *messages.DNSExplanation, catalog *api.Catalog, in func(string) *api.QueryOptions) string {
+	l := e.Lookup
+	servicesIn := func(datacenter string) []string {
+		services, _, _ := catalog.Services(in(datacenter))
+		return slices.Sorted(maps.Keys(services))
+	}
+	names := servicesIn(l.Datacenter)
 	if len(l.Tags) > 0 {
 		whole := l.Tags[0] + "." + l.Name
 		for _, name := range names {
@@ -132,16 +150,14 @@ func suggest(ctx context.Context, agent *api.Client, e *messages.DNSExplanation)
 	switch {
 	case len(e.Instances) > 0:
 		return ""
-	case l.Peer != "" && len(names) == 0:
-		return "No service of this peer is visible. Check its name with `consul peering list`, and that it exports the service."
 	case hasName(names, l.Name):
 		return "The service is registered, but your token cannot read its nodes. Run this command with a token that has node:read."
 	case len(l.Tags) == 1 && hasName(names, l.Tags[0]):
-		return fmt.Sprintf("The tag comes before the service. Query %s.%s.service.%s", l.Name, l.Tags[0], e.Domain)
+		return "The tag comes before the service. Query " + strings.Replace(e.Name, l.Tags[0]+"."+l.Name, l.Name+"."+l.Tags[0], 1)
 	}
 	datacenters, _ := catalog.Datacenters()
 	for _, datacenter := range datacenters {
-		if l.Peer == "" && datacenter != l.Datacenter && hasName(servicesIn(datacenter), l.Name) {
+		if datacenter != l.Datacenter && hasName(servicesIn(datacenter), l.Name) {
 			return fmt.Sprintf("The service is in %s. Query %s.service.%[1]s.%[3]s", datacenter, l.Name, e.Domain)
 		}
 	}
@@ -155,7 +171,7 @@ func endMaintenance(instances []messages.DNSInstance) string {
 		case inst.Check == wire.NodeMaint:
 			return "To end the maintenance, run on " + inst.Node + ": consul maint -disable"
 		case strings.HasPrefix(inst.Check, wire.ServiceMaintPrefix):
-			return "To end the maintenance, run on " + inst.Node + ": consul maint -disable -service=" + inst.ID
+			return "To end the maintenance, run on " + inst.Node + ": consul maint -disable -service=" + statusrpc.ShellWord(inst.ID)
 		}
 	}
 	return ""
