@@ -27,6 +27,7 @@ type change struct {
 	logLine    string            // logged before the write
 	failed     string            // the member whose failure is the reason for the write, if any
 	leftID     string            // the node ID of the member whose leave is the reason, if any
+	doubtful   string            // that member, if it is a client agent that would have deregistered itself
 	partial    bool              // another reconciliation must follow
 }
 
@@ -145,10 +146,15 @@ func (s reconciler) left(m messages.Member, stored catalogNode) *change {
 	if m.Name == s.name || stored.node == nil {
 		return nil // a leader does not deregister itself; the next leader does
 	}
-	return &change{
+	c := &change{
 		deregister: &wire.DeregisterRequest{Datacenter: s.datacenter, Node: m.Name},
 		logLine:    "member '" + m.Name + "' left, deregistering",
 	}
+	// Consul's client agents lack the tag. They rely on the leader, and keep running for seconds after their leave.
+	if m.Tags["role"] == "node" && m.Tags[messages.ClusterTag] != "" && stored.serf != nil && stored.serf.Status == wire.HealthPassing {
+		c.doubtful = m.Name
+	}
+	return c
 }
 
 // foreign removes the service "consul" of another cluster's server, which may have been registered before it had a cluster ID.

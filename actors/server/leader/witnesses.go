@@ -16,7 +16,8 @@ import (
 // Marking a node as failed removes its services from DNS and destroys its sessions, and gossip can be wrong: servers that are cut off
 // see healthy members fail, even if they are the majority. So the leader asks the other voters over RPC. A node is spared if any of
 // them reaches it with a ping, or if half of them see it alive, which also holds where UDP is blocked. An overloaded agent
-// misses pings and refutes late, so a node whose port still accepts connections gets more time.
+// misses pings and refutes late, so a node whose port still accepts connections gets more time. So does a client agent that responds
+// to a ping after its leave: another member may have repeated a leave from before the agent's restart, which it is about to refute.
 
 const (
 	// witnessTimeout is how long the leader waits for those voters.
@@ -25,23 +26,24 @@ const (
 	// servers within a few gossip intervals. The delay then doubles up to retryInterval.
 	disputeRetry  = 50 * time.Millisecond
 	quickDisputes = 4
-	// overloadTime is how long a node is spared only because its port accepts connections.
+	// overloadTime is how long a node is spared only because its port accepts connections, or because it responds after its leave.
 	overloadTime = 3 * time.Second
 )
 
 // failureTimes holds when this leader first saw each failure that it has not written yet.
 type failureTimes map[string]time.Time
 
-// update returns the times of the failures among changes, and the nodes that have failed within overloadTime.
+// update returns the times of the failures and doubtful leaves among changes, and the nodes whose time is within overloadTime.
 func (times failureTimes) update(changes []*change, now time.Time) (next failureTimes, recent []string) {
 	next = failureTimes{}
 	for _, c := range changes {
-		if c.failed == "" {
+		node := cmp.Or(c.failed, c.doubtful)
+		if node == "" {
 			continue
 		}
-		next[c.failed] = cmp.Or(times[c.failed], now)
-		if now.Sub(next[c.failed]) < overloadTime {
-			recent = append(recent, c.failed)
+		next[node] = cmp.Or(times[node], now)
+		if now.Sub(next[node]) < overloadTime {
+			recent = append(recent, node)
 		}
 	}
 	return next, recent
@@ -54,11 +56,16 @@ func (times failureTimes) anyOverdue(nodes []string, now time.Time) bool {
 
 // confirmFailures returns the changes without those that rest on an unconfirmed failure, and the nodes that it has spared. It blocks.
 func confirmFailures(ctx context.Context, cfg Config, changes []*change, recent []string) (confirmed []*change, disputed []string) {
-	var nodes []string
+	var nodes, running []string
 	for _, c := range changes {
 		if c.failed != "" {
 			nodes = append(nodes, c.failed)
+		} else if c.doubtful != "" && slices.Contains(recent, c.doubtful) {
+			running = append(running, c.doubtful)
 		}
+	}
+	if len(running) > 0 {
+		running = cfg.LAN.Load().Reach(running)
 	}
 	var votes *failureVotes
 	if len(nodes) > 0 && cfg.AliveMembers != nil {
@@ -66,7 +73,7 @@ func confirmFailures(ctx context.Context, cfg Config, changes []*change, recent 
 	}
 	for _, c := range changes {
 		switch {
-		case c.leftID != "" && replicates(cfg.Status.Load(), c.leftID):
+		case c.leftID != "" && replicates(cfg.Status.Load(), c.leftID), slices.Contains(running, c.doubtful):
 			disputed = append(disputed, c.deregister.Node)
 		case c.failed != "" && votes != nil && !votes.confirm(c.failed):
 			disputed = append(disputed, c.failed)

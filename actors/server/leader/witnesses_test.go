@@ -112,6 +112,35 @@ func TestLeaveOfAServerThatReplicates(t *testing.T) {
 	}
 }
 
+// TestOldLeaveOfClient also has the leaves that must not be delayed.
+func TestOldLeaveOfClient(t *testing.T) {
+	for name, tt := range map[string]struct {
+		cluster, serf string
+		responds      bool
+		after         time.Duration
+		spared        bool
+	}{
+		"restarted":       {"c", wire.HealthPassing, true, 0, true},
+		"does not refute": {"c", wire.HealthPassing, true, overloadTime, false},
+		"stopped":         {"c", wire.HealthPassing, false, 0, false},
+		"forced to leave": {"c", wire.HealthCritical, true, 0, false},
+		"runs Consul":     {"", wire.HealthPassing, true, 0, false},
+	} {
+		m := client("a", messages.MemberLeft)
+		m.Tags[messages.ClusterTag] = tt.cluster
+		cfg := Config{LAN: new(messages.Published[messages.PoolView])}
+		cfg.LAN.Publish(&messages.PoolView{Members: []messages.Member{m}, Ping: func(messages.Member) bool { return tt.responds }})
+		synctest.Test(t, func(t *testing.T) {
+			changes := []*change{reconciler{}.left(m, catalogNode{node: &wire.Node{Node: "a"}, serf: &wire.HealthCheck{Status: tt.serf}})}
+			times, _ := failureTimes{}.update(changes, time.Now())
+			_, recent := times.update(changes, time.Now().Add(tt.after))
+			if confirmed, disputed := confirmFailures(t.Context(), cfg, changes, recent); (len(disputed) == 1) != tt.spared || len(confirmed)+len(disputed) != 1 {
+				t.Errorf("%s: %d changes confirmed, %v disputed", name, len(confirmed), disputed)
+			}
+		})
+	}
+}
+
 // The member b refutes its failure while a's is being written.
 func TestReturnedMemberIsNotMarkedAsFailed(t *testing.T) {
 	pool := func(b messages.MemberStatus) *messages.PoolView {
