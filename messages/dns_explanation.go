@@ -3,13 +3,15 @@ package messages
 import (
 	"errors"
 	"net/netip"
+
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // DNSQuestion is a query to explain to the holder of Token.
 type DNSQuestion struct {
 	Name, Type string
 	Client     netip.Addr
-	Token      string
+	Token      secret.Text
 }
 
 // ErrInvalidDNSQuestion is the error for a DNSQuestion that no client could send.

@@ -54,7 +54,7 @@ func (s *server) explain(ctx context.Context, req messages.DNSQuestion) (*messag
 		Instances: []messages.DNSInstance{}, Lacks: []messages.DNSPermission{},
 	}
 	l.datacenter = cmp.Or(l.datacenter, s.zone.datacenter)
-	x := &explainer{e, q, l, s.cfg.As(req.Token), l.peer != "" || l.datacenter != s.zone.datacenter, map[acl.Right]bool{}}
+	x := &explainer{e, q, l, s.cfg.As(req.Token.Reveal()), l.peer != "" || l.datacenter != s.zone.datacenter, map[acl.Right]bool{}}
 	for _, right := range x.permissions() {
 		if err := endpoint.May(x.caller.Rights, right); err != nil {
 			return nil, err

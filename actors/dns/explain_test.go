@@ -8,6 +8,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -54,7 +55,7 @@ func TestExplainElsewhere(t *testing.T) {
 			cfg.Limits, cfg.Remote, cfg.Execute = DefaultLimits(), callers[tt.dns].Remote, callers[tt.dns].Execute
 			cfg.As = func(token string) Caller { return callers[token] }
 		}).put(t, node("a", "10.0.0.1")).handler(t)
-		e, err := h.explain(t.Context(), messages.DNSQuestion{Name: tt.name, Type: "A", Client: netip.IPv6Loopback(), Token: tt.caller})
+		e, err := h.explain(t.Context(), messages.DNSQuestion{Name: tt.name, Type: "A", Client: netip.IPv6Loopback(), Token: secret.Text(tt.caller)})
 		if err != nil {
 			t.Fatal(err)
 		}

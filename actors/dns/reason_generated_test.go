@@ -15,6 +15,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/secret"
 	"github.com/actor-consul/consul/messages/wire"
 )
 
@@ -208,7 +209,7 @@ func TestGeneratedReasons(t *testing.T) {
 
 // checkExplanation compares an explanation with m, the response from a catalog that has only what the caller may read.
 func checkExplanation(h *server, q modelQuestion, ofService []modelInstance, dnsToken, caller modelToken, m *dns.Msg) error {
-	e, err := h.explain(context.Background(), messages.DNSQuestion{Name: q.name(), Type: q.qtype, Token: strings.Join(caller, " ")})
+	e, err := h.explain(context.Background(), messages.DNSQuestion{Name: q.name(), Type: q.qtype, Token: secret.Text(strings.Join(caller, " "))})
 	if mayRead := slices.Contains(caller, q.service); err != nil || !mayRead {
 		if mayRead || !errors.Is(err, wire.ErrPermissionDenied) {
 			return fmt.Errorf("explained as %+v, with the error %w", e, err)

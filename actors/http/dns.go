@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/secret"
 )
 
 // explainDNS explains this agent's response to a DNS query. Consul has no such route.
@@ -15,7 +16,7 @@ func explainDNS(r *request) (*answer, error) {
 	if responder == nil {
 		return nil, fmt.Errorf("%w: the DNS listener is not running", messages.ErrUnavailable)
 	}
-	question := messages.DNSQuestion{Name: r.param("name"), Type: cmp.Or(r.param("type"), "A"), Client: r.address, Token: r.secret()}
+	question := messages.DNSQuestion{Name: r.param("name"), Type: cmp.Or(r.param("type"), "A"), Client: r.address, Token: secret.Text(r.secret())}
 	explanation, err := responder.Explain(r.Context(), question)
 	switch {
 	case errors.Is(err, messages.ErrInvalidDNSQuestion):
