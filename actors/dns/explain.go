@@ -16,7 +16,7 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// Caller reads the catalog with the token of a client that wants a query explained. Its fields correspond to those of Config.
+// Caller reads the catalog with the token of a client that wants a query explained. Config has the same fields for the DNS token.
 type Caller struct {
 	Rights  acl.Rights
 	Remote  *RemoteCatalog

@@ -88,7 +88,7 @@ var table = []Key{
 
 	// Gossip.
 	{"encrypt", Secret, "", Supported, "gossip encryption key: 16, 24 or 32 bytes, base64-encoded"},
-	{"encrypt_file", Text, "", Supported, "file containing `encrypt`; the path can start with `$CREDENTIALS_DIRECTORY/`, as can those of tokens, keys and certificates"},
+	{"encrypt_file", Text, "", Supported, "file containing `encrypt`; the path can start with `$CREDENTIALS_DIRECTORY/`, as can token, key and certificate paths"},
 	{"encrypt_verify_incoming", Bool, "true", Supported, "reject unencrypted gossip"},
 	{"encrypt_verify_outgoing", Bool, "true", Supported, "encrypt all outgoing gossip"},
 	{"disable_keyring_file", Bool, "false", Supported, "do not write the gossip keyring to disk"},

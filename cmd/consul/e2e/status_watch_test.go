@@ -58,7 +58,7 @@ func (h *statusHook) args(more string) []string {
 	return []string{"-hcl", fmt.Sprintf(`watches = [{ type = "status", %s, handler_type = "http", http_handler_config { path = %q } }]`, more, h.url)}
 }
 
-// await waits until the webhook has accepted exactly these events, apart from those with a cause to ignore. It returns the last one.
+// await waits until the webhook has accepted exactly these events, ignoring some causes. It returns the last one.
 func (h *statusHook) await(t *testing.T, ignore string, want ...string) (last statuswatch.Event) {
 	t.Helper()
 	agenttest.Retry(t, fmt.Sprintf("the events %q", want), func() error {
