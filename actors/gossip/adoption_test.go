@@ -401,6 +401,20 @@ func TestPingAll(t *testing.T) {
 	})
 }
 
+// The agent that pings must not learn of the other one from a response that arrives after the ping has timed out.
+func TestLateResponseToPingAll(t *testing.T) {
+	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
+		at[0].net.maxDelay = 20 * time.Second
+		a, b := start(t, configOn(at[0], "a", "node")), start(t, configOn(at[1], "b", "node"))
+		a.view.Load().PingAll([]netip.AddrPort{netip.MustParseAddrPort(at[1].address)})
+		for range 60 {
+			time.Sleep(time.Second)
+			wantPool(t, a, "", "a")
+			wantPool(t, b, "", "b")
+		}
+	})
+}
+
 // A client agent's machine becomes a server before the pool notices a failure. It responds to the probes for the client agent.
 func TestClientIsReplacedByAServer(t *testing.T) {
 	for cluster, want := range map[string]string{"A": "a c x", "B": "a c"} {

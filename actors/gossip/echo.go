@@ -26,6 +26,11 @@ const (
 	pingTries = 3
 	// tapBuffer is how many received packets can wait for echo.
 	tapBuffer = 512
+	// lateResponse is how long a response to pingAll may take, if one of the agents is paused.
+	lateResponse = 5 * time.Minute
+
+	// ownSeq is set in this file's sequence numbers. Memberlist counts its own from 1. strangerSeq marks a ping to a non-member.
+	ownSeq, strangerSeq = 1 << 31, 1 << 30
 )
 
 // echo reports whether any of the members responds to a UDP ping without a return address. The response goes to the packet's source,
@@ -53,35 +58,33 @@ func (l *library) pingAll(addrs []netip.AddrPort) []bool {
 	for _, m := range l.joinDelegate.holders.Load().names {
 		live[netip.AddrPortFrom(m.Addr, m.Port)] = true
 	}
-	// responder returns the index of the address that has sent an opened packet in response, or -1.
-	responder := func(msg []byte) int {
-		for i := 0; i < len(addrs) && firstKind(msg) == ackMsg; i++ {
-			if hasSeq(msg, first+uint32(i)) {
-				return i
-			}
-		}
-		return -1
-	}
-	l.transport.withheld.Store(new(func(packet []byte) bool {
-		i := responder(openPacket(l.keys, packet))
-		return i >= 0 && !live[addrs[i]]
-	}))
-	defer l.transport.withheld.Store(nil)
+	l.pingedStrangers.Store(new(time.Now()))
 	for try := 0; try < pingTries && slices.Contains(responded, false); try++ {
 		l.exchangePackets(l.config.ProbeTimeout/pingTries, func() {
 			for i, at := range addrs {
+				seq := first + uint32(i)
+				if !live[at] {
+					seq |= strangerSeq
+				}
 				if !responded[i] {
-					l.sendPacket(messages.Member{Addr: at.Addr(), Port: at.Port()}, encodePing(first+uint32(i), ""))
+					l.sendPacket(messages.Member{Addr: at.Addr(), Port: at.Port()}, encodePing(seq, ""))
 				}
 			}
 		}, func(msg []byte) bool {
-			if i := responder(msg); i >= 0 {
+			if i := ackSeq(msg)&^strangerSeq - first; i < uint32(len(addrs)) {
 				responded[i] = true
 			}
 			return !slices.Contains(responded, false)
 		})
 	}
 	return responded
+}
+
+// isFromStranger reports whether a packet is a non-member's response to pingAll, which may have returned long ago. It decodes no packet
+// outside of outages.
+func (l *library) isFromStranger(packet []byte) bool {
+	last := l.pingedStrangers.Load()
+	return last != nil && time.Since(*last) < lateResponse && ackSeq(openPacket(l.keys, packet)) >= ownSeq|strangerSeq
 }
 
 // pingThrough asks each relay to ping one of the targets, as memberlist's probes do. It returns the targets that respond.
@@ -137,7 +140,7 @@ func (l *library) sendPacket(to messages.Member, msg []byte) {
 func randomSeq() uint32 {
 	seq := make([]byte, 4)
 	_, _ = rand.Read(seq)
-	return 1<<31 | binary.BigEndian.Uint32(seq)>>2
+	return ownSeq | binary.BigEndian.Uint32(seq)>>3
 }
 
 func hasSeq(msg []byte, seq uint32) bool {
@@ -193,16 +196,32 @@ func openPacket(keys *memberlist.Keyring, packet []byte) []byte {
 	return packet
 }
 
-// firstKind returns the type of the first message in an opened packet, or -1. A compound message has a count and two-byte lengths,
-// and its other messages are gossip.
-func firstKind(packet []byte) int {
+// firstMessage returns an opened packet from its first message on. A compound message has a count and two-byte lengths, and its other
+// messages are gossip.
+func firstMessage(packet []byte) []byte {
 	if len(packet) > 1 && packet[0] == compoundMsg {
-		packet = packet[min(2+2*int(packet[1]), len(packet)):]
+		return packet[min(2+2*int(packet[1]), len(packet)):]
 	}
-	if len(packet) == 0 {
-		return -1
+	return packet
+}
+
+// firstKind returns the type of the first message in an opened packet, or -1.
+func firstKind(packet []byte) int {
+	if msg := firstMessage(packet); len(msg) > 0 {
+		return int(msg[0])
 	}
-	return int(packet[0])
+	return -1
+}
+
+// ackSeq returns the sequence number of an opened packet that begins with an ack, and otherwise 0.
+func ackSeq(packet []byte) uint32 {
+	var ack struct{ SeqNo uint32 }
+	if firstKind(packet) == ackMsg {
+		if raw, err := msgpack.ReadValue(bytes.NewReader(firstMessage(packet)[1:]), nil, maxPacket); err == nil {
+			_ = msgpack.Decode(raw, maxPacket, &ack) // memberlist reports a malformed ack
+		}
+	}
+	return ack.SeqNo
 }
 
 func decryptPacket(keys *memberlist.Keyring, packet []byte) []byte {

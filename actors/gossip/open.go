@@ -66,6 +66,8 @@ type library struct {
 	responders  atomic.Pointer[responders] // see pingOwn
 	identifying atomic.Bool                // pingOwn is adding one
 
+	pingedStrangers atomic.Pointer[time.Time] // when pingAll last began
+
 	addressClaims  chan addressClaim // from conflictDelegate
 	reportedLeaves chan []string     // from leaveDelegate: names of members that have left
 	rejections     chan rejection    // from reject
@@ -97,7 +99,7 @@ func open(p openOptions, events chan<- serf.Event) (*library, error) {
 		return nil, err
 	}
 	lib.transport, lib.keyringFile = tr, file
-	tr.beforePacket, tr.received = file.update, lib.noticeAck
+	tr.beforePacket, tr.received, tr.withheld = file.update, lib.noticeAck, lib.isFromStranger
 	lib.port = uint16(tr.GetAutoBindPort())
 	if lib.self, err = advertisedMember(p, tr); err != nil {
 		tr.discard()

@@ -27,9 +27,8 @@ type transport struct {
 	limiter   *streamLimiter
 	streams   chan net.Conn
 	packets   chan *memberlist.Packet
-	tap       atomic.Pointer[chan []byte]              // receives copies of packets while echo runs
-	withheld  atomic.Pointer[func(packet []byte) bool] // selects the packets that memberlist must not get; see pingAll
-	waiting   atomic.Bool                              // a packet waits until memberlist has processed the previous one
+	tap       atomic.Pointer[chan []byte] // receives copies of packets while echo runs
+	waiting   atomic.Bool                 // a packet waits until memberlist has processed the previous one
 	done      chan struct{}
 	noStreams atomic.Bool // refuse all streams
 
@@ -41,8 +40,9 @@ type transport struct {
 
 	beforeStart  func() // called once, just before memberlist starts; may be nil
 	started      sync.Once
-	beforePacket func()              // called before each packet is sent; may be nil
-	received     func(packet []byte) // called before memberlist gets a packet; may be nil
+	beforePacket func()                   // called before each packet is sent; may be nil
+	received     func(packet []byte)      // called before memberlist gets a packet; may be nil
+	withheld     func(packet []byte) bool // selects the packets that memberlist must not get; may be nil
 }
 
 // network is a pair of UDP and TCP sockets on one port.
@@ -110,7 +110,7 @@ func (t *transport) forwardPackets() {
 			if t.received != nil {
 				t.received(p.Buf)
 			}
-			if withheld := t.withheld.Load(); withheld != nil && (*withheld)(p.Buf) {
+			if t.withheld != nil && t.withheld(p.Buf) {
 				continue
 			}
 			t.waiting.Store(true)
