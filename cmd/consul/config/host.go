@@ -31,6 +31,8 @@ type Host struct {
 	Getenv func(name string) string
 	// SkipSecretFiles makes Load use a placeholder for each secret in a file, which may exist only on another machine.
 	SkipSecretFiles bool
+	// IgnoreTokens drops the tokens of definitions unchecked, for a command that needs only their IDs.
+	IgnoreTokens bool
 	// Validating makes a definition's unusable secret file a warning: the agent may run as another user, or under systemd.
 	Validating bool
 	// GOMAXPROCS is the number of threads that run Go code. Load warns if it is 1.

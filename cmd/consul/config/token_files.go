@@ -64,6 +64,10 @@ func (d *decoder) sidecarSecrets(service *node, path string) {
 
 // token checks a definition's token, or sets it to the content of its token_file. The path stands in for a file that is not read.
 func (d *decoder) token(definition *node, path string) {
+	if d.host.IgnoreTokens {
+		definition.remove("token")
+		definition.remove("token_file")
+	}
 	token, file := definition.last("token"), definition.last("token_file")
 	if file == nil {
 		isBlankFile := func(m member) bool { return keyname.Equal(m.name, "token_file") && m.value.value == "" }

@@ -56,7 +56,9 @@ func (c *servicesDeregisterCommand) Run(args []string) int {
 	}
 	ids := []string{c.id}
 	if c.id == "" {
-		defined, _, ok := servicesIn(&c.HTTPCommand, config.AnyHost(), files, "id") // the token files may be gone
+		host := config.AnyHost()
+		host.IgnoreTokens = true // the token files may be gone
+		defined, _, ok := servicesIn(&c.HTTPCommand, host, files, "id")
 		if !ok {
 			return 1
 		}
