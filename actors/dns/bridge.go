@@ -320,12 +320,16 @@ func (q *query) callBeforeWait(fn func()) {
 // answer creates the response to a query, and returns the metric that counts the query.
 // The response is nil if the query is for recursors. The metric is nil if there is none
 // for such queries.
-func (s *server) answer(q *query) (r *response, _ *metric.Timer) {
-	defer func() {
-		if r != nil && len(r.answer) == 0 && r.why.text == "" {
-			r.why = noRecords(q.qtype)
-		}
-	}()
+func (s *server) answer(q *query) (*response, *metric.Timer) {
+	r, duration := s.answerByZone(q)
+	if r != nil && len(r.answer) == 0 && r.why.text == "" {
+		r.why = noRecords(q.qtype)
+	}
+	return r, duration
+}
+
+// answerByZone is answer, but omits the reason if the name only lacks records of the type.
+func (s *server) answerByZone(q *query) (*response, *metric.Timer) {
 	if labels, domain, ok := s.zone.domains.find(q.name); ok {
 		q.domain = domain
 		if r := s.zone.fromName(q, labels); r != nil {

@@ -300,11 +300,16 @@ func (t *ChangingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 func WithParameters(next http.RoundTripper, path string, parameters url.Values) http.RoundTripper {
 	return &ChangingTransport{Next: next, Change: func(r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, path) {
-			query := r.URL.Query()
-			maps.Copy(query, parameters)
-			r.URL.RawQuery = query.Encode()
+			SetParameters(r, parameters)
 		}
 	}}
+}
+
+// SetParameters sets query parameters, and keeps the request's others.
+func SetParameters(r *http.Request, parameters url.Values) {
+	query := r.URL.Query()
+	maps.Copy(query, parameters)
+	r.URL.RawQuery = query.Encode()
 }
 
 // DialTimeout limits connecting to an agent, including the handshake. The requests that

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/hashicorp/consul/api"
@@ -14,7 +15,7 @@ import (
 // aclExplainCommand reports whether a token may do something, and which rule says so.
 type aclExplainCommand struct {
 	*aclCommand
-	question map[string]string // the parameters of the request
+	question url.Values // the parameters of the request
 	denied   bool
 }
 
@@ -60,7 +61,7 @@ $ consul acl explain -accessor=4be56c77 operator:write`,
 			if err != nil {
 				return c.requestError(tokenNotDetermined, err)
 			}
-			c.question["accessor"] = id
+			c.question.Set("accessor", id)
 		}
 		answer := &aclExplanation{}
 		_, err = agent.Raw().Query(explainPath, answer, c.Query())
@@ -91,7 +92,7 @@ func (c *aclExplainCommand) Run(args []string) int {
 
 // parseRight returns the parameters of the request for a right. It accepts the word "on" before the
 // name, as in the errors that name a right.
-func parseRight(operands []string) (map[string]string, error) {
+func parseRight(operands []string) (url.Values, error) {
 	if len(operands) == 3 && operands[1] == "on" {
 		operands = []string{operands[0], operands[2]}
 	}
@@ -102,9 +103,9 @@ func parseRight(operands []string) (map[string]string, error) {
 	if !ok || resource == "" || access == "" {
 		return nil, fmt.Errorf("invalid permission %q: use RESOURCE:ACCESS, such as key:read", operands[0])
 	}
-	question := map[string]string{"resource": resource, "access": access}
+	question := url.Values{"resource": {resource}, "access": {access}}
 	if len(operands) == 2 {
-		question["name"] = operands[1]
+		question.Set("name", operands[1])
 	}
 	return question, nil
 }
@@ -113,17 +114,12 @@ const explainPath = "/v1/acl/explain"
 
 // addQuestion adds the parameters to the request. The official client has no method for it.
 func (c *aclExplainCommand) addQuestion(r *http.Request) {
-	if !strings.HasSuffix(r.URL.Path, explainPath) {
-		return
+	if strings.HasSuffix(r.URL.Path, explainPath) {
+		cli.SetParameters(r, c.question)
 	}
-	query := r.URL.Query()
-	for name, value := range c.question {
-		query.Set(name, value)
-	}
-	r.URL.RawQuery = query.Encode()
 }
 
-func explanationText(a *aclExplanation, question map[string]string) string {
+func explanationText(a *aclExplanation, question url.Values) string {
 	s := aclSheet{width: 9}
 	if a.Allowed {
 		s.field("Allowed", a.Right)
@@ -140,7 +136,7 @@ func explanationText(a *aclExplanation, question map[string]string) string {
 		s.field("Rule", a.Rule)
 	}
 	if !a.Allowed && a.Default {
-		s.field("Missing", cli.RuleFor(question["resource"], question["access"], question["name"]))
+		s.field("Missing", cli.RuleFor(question.Get("resource"), question.Get("access"), question.Get("name")))
 	}
 	return strings.TrimSuffix(s.String(), "\n")
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -109,9 +110,7 @@ func asPOST(ctx context.Context) context.Context {
 // withCAS returns a context whose requests have the parameter cas.
 func withCAS(ctx context.Context, index uint64) context.Context {
 	return adjusted(ctx, func(r *http.Request) {
-		params := r.URL.Query()
-		params.Set("cas", strconv.FormatUint(index, 10))
-		r.URL.RawQuery = params.Encode()
+		cli.SetParameters(r, url.Values{"cas": {strconv.FormatUint(index, 10)}})
 	})
 }
 

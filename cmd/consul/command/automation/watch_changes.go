@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -23,10 +24,7 @@ var errNoChanges = errors.New("the agent does not support -changes, because it r
 func (c *watchCommand) watchChanges(ctx context.Context, agent *api.Client, client *http.Client, handler []string) int {
 	var previous wire.KeyChanges
 	client.Transport = &cli.ChangingTransport{Next: client.Transport, Change: func(r *http.Request) {
-		query := r.URL.Query()
-		query.Set("recurse", "")
-		query.Set("since", previous.Cursor)
-		r.URL.RawQuery = query.Encode()
+		cli.SetParameters(r, url.Values{"recurse": {""}, "since": {previous.Cursor}})
 	}}
 	for failures := 0; ; {
 		changes, index, err := c.readChanges(ctx, agent)

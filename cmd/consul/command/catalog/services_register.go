@@ -113,9 +113,7 @@ func (c *servicesRegisterCommand) Run(args []string) int {
 
 // replaceEmbeddedChecks adds a parameter that the client's raw writes cannot send. Consul ignores it.
 func replaceEmbeddedChecks(r *http.Request) {
-	query := r.URL.Query()
-	query.Set("replace-embedded-checks", "true")
-	r.URL.RawQuery = query.Encode()
+	cli.SetParameters(r, url.Values{"replace-embedded-checks": {"true"}})
 }
 
 // services returns the services to register. If ok is false, it has printed the error, and

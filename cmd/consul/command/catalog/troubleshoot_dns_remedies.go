@@ -113,18 +113,7 @@ func suggest(ctx context.Context, agent *api.Client, e *messages.DNSExplanation)
 	case messages.DNSUnhealthy:
 		health := strings.TrimSuffix("consul health -datacenter="+l.Datacenter, " -datacenter=") + " " + statusrpc.ShellWord(l.Name)
 		return cmp.Or(endMaintenance(e.Instances), "Fix the failing checks. `"+health+"` shows their output.")
-	case messages.DNSNoTag:
-		var tags []string
-		for _, inst := range e.Instances {
-			tags = append(tags, inst.Tags...)
-		}
-		if tag := strings.Join(l.Tags, "."); len(tag) > len("v10") { // a shorter one is more likely another version than a typo
-			if remedy := didYouMean("tag", tag, tags); remedy != "" {
-				return remedy
-			}
-		}
-		fallthrough
-	case messages.DNSUnknownService:
+	case messages.DNSNoTag, messages.DNSUnknownService:
 		return suggestService(e, catalog, in)
 	default:
 		return ""
@@ -149,7 +138,7 @@ func suggestService(e *messages.DNSExplanation, catalog *api.Catalog, in func(st
 	}
 	switch {
 	case len(e.Instances) > 0:
-		return ""
+		return suggestTag(strings.Join(l.Tags, "."), e.Instances)
 	case hasName(names, l.Name):
 		return "The service is registered, but your token cannot read its nodes. Run this command with a token that has node:read."
 	case len(l.Tags) == 1 && hasName(names, l.Tags[0]):
@@ -162,6 +151,17 @@ func suggestService(e *messages.DNSExplanation, catalog *api.Catalog, in func(st
 		}
 	}
 	return didYouMean("service", l.Name, names)
+}
+
+func suggestTag(tag string, instances []messages.DNSInstance) string {
+	if len(tag) <= len("v10") { // more likely another version than a typo
+		return ""
+	}
+	var tags []string
+	for _, inst := range instances {
+		tags = append(tags, inst.Tags...)
+	}
+	return didYouMean("tag", tag, tags)
 }
 
 // endMaintenance returns the command that ends the first maintenance that keeps an instance out of the response, or "".

@@ -87,7 +87,9 @@ func (c *healthCommand) Run(args []string) int {
 		return exitUnknown
 	}
 	report.confirmHealthy(c.HTTP, statusTimeout)
-	if !c.ShowJSON(report.json()) && !report.empty() {
+	if c.WantsJSON() {
+		c.ShowJSON(report.json())
+	} else if !report.empty() {
 		c.UI.Output(report.text())
 	}
 	exit, reason := report.evaluate(c.passing)

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"github.com/actor-consul/consul/cmd/consul/cli"
 	"github.com/actor-consul/consul/cmd/consul/rpcclient"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/agentrpc"
@@ -193,9 +195,7 @@ type flagTransport struct {
 // RoundTrip implements http.RoundTripper.
 func (f flagTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
-	q := r.URL.Query()
-	q.Set(f.name, "1")
-	r.URL.RawQuery = q.Encode()
+	cli.SetParameters(r, url.Values{f.name: {"1"}})
 	return f.RoundTripper.RoundTrip(r)
 }
 

@@ -80,7 +80,11 @@ func (c *membersCommand) Run(args []string) int {
 	if _, overHTTP := agent.(httpAgent); c.Format.Word == "table" || c.Format.Word == "" && overHTTP {
 		text = membersTable
 	}
-	c.Show(membersJSON(members), text(members, c.detailed))
+	if c.WantsJSON() {
+		c.ShowJSON(membersJSON(members))
+	} else {
+		c.UI.Output(text(members, c.detailed))
+	}
 	return 0
 }
 

@@ -62,11 +62,7 @@ func (c *kvExportCommand) Run(args []string) int {
 	if !ok {
 		return 1
 	}
-	cfg.HttpClient.Transport = &cli.ChangingTransport{Next: cfg.HttpClient.Transport, Change: func(r *http.Request) {
-		if strings.HasSuffix(r.URL.Path, explainPath) { // Raw takes no parameters
-			r.URL.RawQuery += "&resource=key&access=read-prefix&name=" + url.QueryEscape(prefix)
-		}
-	}}
+	cfg.HttpClient.Transport = cli.WithParameters(cfg.HttpClient.Transport, explainPath, url.Values{"resource": {"key"}, "access": {"read-prefix"}, "name": {prefix}})
 	pairs, meta, err := agent.KV().List(prefix, c.Query())
 	if err == nil && len(pairs) == 0 {
 		err = noStore(&c.HTTPCommand, meta)
