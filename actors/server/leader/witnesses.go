@@ -16,8 +16,8 @@ import (
 // Marking a node as failed removes its services from DNS and destroys its sessions, and gossip can be wrong: servers that are cut off
 // see healthy members fail, even if they are the majority. So the leader asks the other voters over RPC. A node is spared if any of
 // them reaches it with a ping, or if half of them see it alive, which also holds where UDP is blocked. An overloaded agent
-// misses pings and refutes late, so a node whose port still accepts connections gets more time. So does a client agent that responds
-// to a ping after its leave: another member may have repeated a leave from before the agent's restart, which it is about to refute.
+// misses pings and refutes late, so a node whose port still accepts connections gets more time. So does a client agent that says it is
+// alive after its leave: another member may have repeated a leave from before the agent's restart, which it is about to refute.
 
 const (
 	// witnessTimeout is how long the leader waits for those voters.
@@ -26,7 +26,7 @@ const (
 	// servers within a few gossip intervals. The delay then doubles up to retryInterval.
 	disputeRetry  = 50 * time.Millisecond
 	quickDisputes = 4
-	// overloadTime is how long a node is spared only because its port accepts connections, or because it responds after its leave.
+	// overloadTime is how long a node is spared only because its port accepts connections, or because it says it is alive after its leave.
 	overloadTime = 3 * time.Second
 )
 
@@ -65,7 +65,7 @@ func confirmFailures(ctx context.Context, cfg Config, changes []*change, recent 
 		}
 	}
 	if len(running) > 0 {
-		running = cfg.LAN.Load().Reach(running)
+		running = cfg.LAN.Load().Running(running)
 	}
 	var votes *failureVotes
 	if len(nodes) > 0 && cfg.AliveMembers != nil {

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"strconv"
 	"testing"
@@ -116,20 +117,24 @@ func TestLeaveOfAServerThatReplicates(t *testing.T) {
 func TestOldLeaveOfClient(t *testing.T) {
 	for name, tt := range map[string]struct {
 		cluster, serf string
-		responds      bool
+		own           messages.MemberStatus // as its agent reports it; failed if that does not respond
 		after         time.Duration
 		spared        bool
 	}{
-		"restarted":       {"c", wire.HealthPassing, true, 0, true},
-		"does not refute": {"c", wire.HealthPassing, true, overloadTime, false},
-		"stopped":         {"c", wire.HealthPassing, false, 0, false},
-		"forced to leave": {"c", wire.HealthCritical, true, 0, false},
-		"runs Consul":     {"", wire.HealthPassing, true, 0, false},
+		"restarted":       {"c", wire.HealthPassing, messages.MemberAlive, 0, true},
+		"does not refute": {"c", wire.HealthPassing, messages.MemberAlive, overloadTime, false},
+		"stopped":         {"c", wire.HealthPassing, messages.MemberFailed, 0, false},
+		"still leaving":   {"c", wire.HealthPassing, messages.MemberLeft, 0, false},
+		"forced to leave": {"c", wire.HealthCritical, messages.MemberAlive, 0, false},
+		"runs Consul":     {"", wire.HealthPassing, messages.MemberAlive, 0, false},
 	} {
 		m := client("a", messages.MemberLeft)
 		m.Tags[messages.ClusterTag] = tt.cluster
 		cfg := Config{LAN: new(messages.Published[messages.PoolView])}
-		cfg.LAN.Publish(&messages.PoolView{Members: []messages.Member{m}, Ping: func(messages.Member) bool { return tt.responds }})
+		cfg.LAN.Publish(&messages.PoolView{
+			Members: []messages.Member{m}, Ping: func(messages.Member) bool { return tt.own != messages.MemberFailed },
+			ReadPool: func(netip.AddrPort) ([]messages.Member, error) { return []messages.Member{client("a", tt.own)}, nil },
+		})
 		synctest.Test(t, func(t *testing.T) {
 			changes := []*change{reconciler{}.left(m, catalogNode{node: &wire.Node{Node: "a"}, serf: &wire.HealthCheck{Status: tt.serf}})}
 			times, _ := failureTimes{}.update(changes, time.Now())
