@@ -48,6 +48,8 @@ type Status struct {
 
 	Problems []Problem // the worst first
 	Hidden   int       // entries that the token may not read
+	// Scope is the same for tokens that may read the same problems. It is empty if the token may read all of them, or no node.
+	Scope string `json:",omitempty"`
 
 	// Advice lists recent errors and risky settings. It affects neither Health nor Hidden.
 	Advice []Problem `json:",omitempty"`

@@ -197,6 +197,8 @@ func TestMinInstances(t *testing.T) {
 	}{
 		{[]string{"status", all}, 2, "secret: no instance is registered, but min-instances is 1", "web"},
 		{[]string{"status", some}, 2, "db: 1 of 1 passing, but min-instances is 2", "secret"},
+		{[]string{"status", some, "-format=json"}, 2, `"Scope": "`, "secret"},
+		{[]string{"status", all, "-format=json"}, 2, "secret", "Scope"},
 		{[]string{"health", all}, 2, "secret   down      0/0      no instance is registered, but min-instances is 1", "proxy"},
 		{[]string{"health", some}, 2, "db has too few instances", "secret"},
 		{[]string{"health", some}, 2, "web      unknown", "web      degraded"},

@@ -3,6 +3,7 @@ package operations
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -210,14 +211,19 @@ func localStatus(ctx context.Context, a dispatch.Access, rights acl.Rights, requ
 	if rights == nil {
 		return publicStatus(*snapshot), nil
 	}
-	return condition.Group(snapshot, func(c statusrpc.NodeCondition) bool {
+	status := condition.Group(snapshot, func(c statusrpc.NodeCondition) bool {
 		if needs := condition.Lookup(c.Cause).Needs; needs != (acl.Right{}) && !rights.Allows(needs) {
 			return false
 		}
 		// operator:read already shows the servers' names and health.
 		server := slices.ContainsFunc(snapshot.Status.Servers, func(s statusrpc.Server) bool { return s.Name == c.Node })
 		return (c.Node == "" || server || rights.Allows(acl.NodeRead(c.Node))) && (c.Service == "" || rights.Allows(acl.ServiceRead(c.Service)))
-	}, func(node string) bool { return rights.Allows(acl.AgentRead(node)) }), nil
+	}, func(node string) bool { return rights.Allows(acl.AgentRead(node)) })
+	mesh, peering := rights.Allows(acl.MeshRead), rights.Allows(acl.PeeringRead)
+	if catalog, ok := acl.CatalogScope(rights); ok && (catalog != 0 || !mesh || !peering) {
+		status.Scope = fmt.Sprintf("%x-%t-%t", catalog, mesh, peering)
+	}
+	return status, nil
 }
 
 // publicStatus shows only why this agent's requests fail, as their errors do.

@@ -46,6 +46,7 @@ type problem struct {
 	open        bool      // it has begun
 	first, last time.Time // when it was seen
 	absent      time.Time // since when every status has ruled it out; zero if the last one did not
+	scope       string    // of the status that last listed it
 }
 
 // State is what a watch remembers. Its zero value is a new watch. It is immutable, so a watch's successor can continue with a copy.
@@ -76,11 +77,11 @@ func (s State) observe(status statusrpc.Status, err error, now time.Time, hold t
 		switch e, seen := listed[p.key()]; {
 		case seen:
 			e.Since = cmp.Or(e.Since, p.first.UTC())
-			p.Event, p.last, p.absent = e, now, time.Time{}
+			p.Event, p.last, p.absent, p.scope = e, now, time.Time{}, status.Scope
 			if !p.open && now.Sub(p.first) >= hold {
 				p.open, next.undelivered = true, append(next.undelivered, p.Event)
 			}
-		case err != nil || !rulesOut(status, p.Cause):
+		case err != nil || !rulesOut(status, p):
 			if p.absent = (time.Time{}); !p.open && now.Sub(p.last) > hold {
 				continue // a later occurrence is a different one
 			}
@@ -122,14 +123,15 @@ func list(status statusrpc.Status, err error, datacenter string) []Event {
 	return events
 }
 
-// rulesOut reports whether a status would list every problem with a cause. Only an established leader knows all problems, and
+// rulesOut reports whether a status would list a problem if it still existed. Only an established leader knows all problems, and
 // after a change to the token, a hidden one can be any of the earlier ones.
-func rulesOut(status statusrpc.Status, cause statusrpc.Cause) bool {
+func rulesOut(status statusrpc.Status, old problem) bool {
+	cause, readable := old.Cause, status.Hidden == 0 || status.Scope != "" && status.Scope == old.scope
 	partial := slices.ContainsFunc(status.Problems, func(p statusrpc.Problem) bool {
 		return p.Cause == condition.Incomplete || p.Cause == condition.AwaitingRestore || p.Cause == cause && p.Count > len(p.Entries)
 	})
 	if cause == condition.StatusUnreadable {
 		return !status.TokenUnchecked // during an outage, an agent also responds to a token that it would reject
 	}
-	return !partial && status.Hidden == 0 && status.Leader != "" && status.Leader == status.Source
+	return !partial && readable && status.Leader != "" && status.Leader == status.Source
 }

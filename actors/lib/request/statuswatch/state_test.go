@@ -26,6 +26,8 @@ func statusOf(words string) (statusrpc.Status, error) {
 		case "ok":
 		case "error":
 			return statusrpc.Status{}, errors.New("ACL not found")
+		case "team-a", "team-b":
+			snapshot.Status.Scope = word
 		case "unchecked":
 			snapshot.Status.TokenUnchecked = true
 		case "follower":
@@ -115,7 +117,12 @@ func TestEvents(t *testing.T) {
 		"becomes hidden":              {"2m web, 2m secret", []string{began, "3m0s began problems-hidden"}},
 		"may be the hidden one":       {"2m secret+web, 2m secret, 2m ok", []string{began, "1m0s began problems-hidden", "5m0s" + ended, "5m0s ended problems-hidden"}},
 		"rejected token in an outage": {"2m error, 2m unchecked+no-leader", []string{"1m0s began status-unreadable", "3m0s began no-leader"}},
-		"failing handler":             {"2m web!, 2m ok!, 1h ok", []string{"4m0s began too-few-instances web", "4m0s" + ended}},
+		"same token": {
+			"2m team-a+secret+web, 2m team-a+secret, 2m team-a+secret+web",
+			[]string{began, "1m0s began problems-hidden", "3m0s" + ended, "5m0s began too-few-instances web"},
+		},
+		"changed token":   {"2m team-a+secret+web, 5m team-b+secret", []string{began, "1m0s began problems-hidden"}},
+		"failing handler": {"2m web!, 2m ok!, 1h ok", []string{"4m0s began too-few-instances web", "4m0s" + ended}},
 	} {
 		if got := play(t, time.Minute, tt.phases); !slices.Equal(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
