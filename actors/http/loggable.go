@@ -16,6 +16,13 @@ const hidden = "<hidden>"
 // Consul had it there on purpose.
 var tokenInPath = lazyregexp.New(`/acl/+(token|info|destroy|clone)/+[^/]+`)
 
+// mayHoldSecret reports whether a query parameter's name suggests a secret. ?Token= has no effect, but is one all the same, and users
+// confuse a token's two IDs.
+func mayHoldSecret(name string) bool {
+	name = strings.ToLower(name)
+	return strings.Contains(name, "token") || strings.Contains(name, "accessor")
+}
+
 // loggable returns the URL without secrets, for log lines.
 func (r *request) loggable() string {
 	path := r.URL.Path
@@ -36,7 +43,7 @@ func (r *request) loggable() string {
 	if strings.HasSuffix(path, "/"+ui.CallbackPath) { // the query contains an authorization code
 		return path + "?" + hidden
 	}
-	if !strings.Contains(strings.ToLower(r.URL.RawQuery), "token") && !strings.Contains(r.URL.RawQuery, "%") {
+	if !mayHoldSecret(r.URL.RawQuery) && !strings.Contains(r.URL.RawQuery, "%") {
 		return path + "?" + r.URL.RawQuery
 	}
 	query, err := url.ParseQuery(r.URL.RawQuery)
@@ -45,7 +52,7 @@ func (r *request) loggable() string {
 	}
 	found := false
 	for name := range query {
-		if strings.Contains(strings.ToLower(name), "token") { // ?Token= has no effect, and is a secret all the same
+		if mayHoldSecret(name) {
 			query.Set(name, hidden)
 			found = true
 		}

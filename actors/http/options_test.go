@@ -127,6 +127,7 @@ func TestLoggable(t *testing.T) {
 		{"/v1/kv/a?x=1&token=s3cret", "/v1/kv/a?token=%3Chidden%3E&x=1"},
 		{"/v1/kv/a?x=a+b&Token=s3cret", "/v1/kv/a?Token=%3Chidden%3E&x=a+b"},
 		{"/v1/kv/a?%74oken=s3cret", "/v1/kv/a?token=%3Chidden%3E"},
+		{"/v1/acl/explain?accessor=s3cret&name=a", "/v1/acl/explain?accessor=%3Chidden%3E&name=a"},
 		{"/v1/acl/token/s3cret/clone", "/v1/acl/token/<hidden>/clone"},
 		{"/v1/join-token/consul-join-1.s3cret", "/v1/join-token/<hidden>"},
 		{"/v1/join-token/n4kq7xw2bdfe", "/v1/join-token/n4kq7xw2bdfe"},
