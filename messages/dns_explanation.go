@@ -30,7 +30,8 @@ type DNSExplanation struct {
 	Reason  string // the text of the Extended DNS Error
 
 	Instances   []DNSInstance
-	Incomplete  string          // why the real response may differ, or instances may be missing
+	Withheld    bool            // the DNS token can read more than the caller's, so the real response may differ
+	Error       string          // of a request with the caller's token, whose instances are then missing
 	Lacks       []DNSPermission // of the DNS token, in this datacenter
 	Anonymous   bool            // DNS uses the anonymous token
 	HiddenThere bool            // the servers hide instances of another datacenter or a peer from the DNS token

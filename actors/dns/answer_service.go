@@ -131,7 +131,7 @@ func (z *zone) records(q *query, instances []*wire.CheckServiceNode, weights []u
 func (localCatalog) instances(q *query, l lookup) wire.CheckServiceNodes {
 	var found wire.CheckServiceNodes
 	switch {
-	case !q.allows(acl.ServiceRead(l.name)) && (l.kind == kindConnect || l.kind == kindIngress || l.kind == kindAPIGateway):
+	case (l.kind == kindConnect || l.kind == kindIngress || l.kind == kindAPIGateway) && !q.allows(acl.ServiceRead(l.name)):
 		// The instances have the names of the proxies and gateways.
 	case l.kind == kindConnect:
 		_, found = q.view.CheckConnectServiceNodes(q.deps.watch, l.name)

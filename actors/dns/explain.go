@@ -9,7 +9,6 @@ import (
 
 	"github.com/miekg/dns"
 
-	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/messages"
@@ -55,11 +54,6 @@ func (s *server) explain(ctx context.Context, req messages.DNSQuestion) (*messag
 	}
 	l.datacenter = cmp.Or(l.datacenter, s.zone.datacenter)
 	x := &explainer{e, q, l, s.cfg.As(req.Token.Reveal()), l.peer != "" || l.datacenter != s.zone.datacenter, map[acl.Right]bool{}}
-	for _, right := range x.permissions() {
-		if err := endpoint.May(x.caller.Rights, right); err != nil {
-			return nil, err
-		}
-	}
 
 	q.tooOld, q.resolveExternal = q.set.tooOld(s.age(q.set, q.now)), nil
 	q.trace = &trace{dropped: map[instanceKey]string{}, dns: &acl.Unresolved{}, caller: x.caller.Rights}
@@ -77,7 +71,7 @@ func (s *server) explain(ctx context.Context, req messages.DNSQuestion) (*messag
 		r = &response{rcode: dns.RcodeRefused, why: noRecursors}
 	}
 	e.Code, e.Records, e.Cause, e.Reason = dns.RcodeToString[r.rcode], len(r.answer), r.why.cause, r.why.text
-	if e.Incomplete != "" { // the failure was the caller's, and DNS may still have a result
+	if e.Error != "" { // the failure was the caller's, and DNS may still have a result
 		e.Code, e.Reason = "", "unknown"
 	}
 	x.addInstances(ctx)
@@ -160,7 +154,7 @@ func (x *explainer) shareRequests(ctx context.Context, datacenter, node string) 
 
 func (x *explainer) failed(err error) error {
 	if !errors.Is(err, wire.ErrNoDCPath) {
-		x.Incomplete = "a request with your token has failed: " + err.Error()
+		x.Error = err.Error()
 	}
 	return err
 }
@@ -188,7 +182,7 @@ func (x *explainer) addInstances(ctx context.Context) {
 	if grant, ok := t.dns.(*acl.Grant); ok {
 		x.Anonymous = grant.Anonymous
 	}
-	x.lacks(x.permissions()...)
+	x.lacks(slices.DeleteFunc(x.permissions(), func(r acl.Right) bool { return !t.caller.Allows(r) })...)
 	for i := range t.found {
 		x.add(&t.found[i], t.dropped[keyOf(&t.found[i])])
 	}
@@ -199,11 +193,8 @@ func (x *explainer) addInstances(ctx context.Context) {
 		return cmp.Or(cmp.Compare(a.Node, b.Node), cmp.Compare(a.ID, b.ID))
 	})
 	// As in the other routes, a client without a token does not learn whether anything is hidden.
-	if grant, ok := t.caller.(*acl.Grant); ok && grant.Anonymous && (x.elsewhere || !grant.Allows(acl.ServiceReadAll) || !grant.Allows(acl.NodeReadAll)) {
-		x.Incomplete = cmp.Or(x.Incomplete, "you have passed no token, and the DNS token may read more than the anonymous one")
-	} else if t.withheld {
-		x.Incomplete = cmp.Or(x.Incomplete, "the DNS token can read more than your token")
-	}
+	grant, ok := t.caller.(*acl.Grant)
+	x.Withheld = t.withheld || ok && grant.Anonymous && !(grant.Allows(acl.ServiceReadAll) && grant.Allows(acl.NodeReadAll))
 }
 
 // lacks reports whether the DNS token lacks one of these permissions, and adds those to the explanation.

@@ -60,7 +60,7 @@ func TestExplainElsewhere(t *testing.T) {
 			t.Fatal(err)
 		}
 		got := fmt.Sprintf("%s, %d instances", e.Code, len(e.Instances))
-		if e.Incomplete != "" {
+		if e.Withheld || e.Error != "" {
 			got += ", incomplete"
 		}
 		if e.HiddenThere {

@@ -2,7 +2,6 @@ package dns
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -210,16 +209,16 @@ func TestGeneratedReasons(t *testing.T) {
 // checkExplanation compares an explanation with m, the response from a catalog that has only what the caller may read.
 func checkExplanation(h *server, q modelQuestion, ofService []modelInstance, dnsToken, caller modelToken, m *dns.Msg) error {
 	e, err := h.explain(context.Background(), messages.DNSQuestion{Name: q.name(), Type: q.qtype, Token: secret.Text(strings.Join(caller, " "))})
-	if mayRead := slices.Contains(caller, q.service); err != nil || !mayRead {
-		if mayRead || !errors.Is(err, wire.ErrPermissionDenied) {
-			return fmt.Errorf("explained as %+v, with the error %w", e, err)
-		}
-		return nil
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(e.Lacks, func(p messages.DNSPermission) bool { return !slices.Contains(caller, p.Name) }) {
+		return fmt.Errorf("the missing permissions %v name something that the caller may not read", e.Lacks)
 	}
 	readable := where(ofService, caller.reads)
 	withheld := where(ofService, func(i modelInstance) bool { return dnsToken.reads(i) && !caller.reads(i) })
-	if e.Incomplete == "" && slices.ContainsFunc(withheld, q.tagged) || e.Incomplete != "" && len(withheld) == 0 {
-		return fmt.Errorf("the note is %q, but %+v are withheld", e.Incomplete, withheld)
+	if !e.Withheld && slices.ContainsFunc(withheld, q.tagged) || e.Withheld && len(withheld) == 0 {
+		return fmt.Errorf("Withheld is %t, but %+v are withheld", e.Withheld, withheld)
 	}
 	if e.Code != dns.RcodeToString[m.Rcode] || e.Reason != reasonIn(m) || e.Records != len(m.Answer) || len(e.Instances) != len(readable) {
 		return fmt.Errorf("explained as %+v, but the response is %v", e, m)

@@ -19,11 +19,19 @@ func (q *query) visible(all wire.CheckServiceNodes) wire.CheckServiceNodes {
 	}
 	var readable wire.CheckServiceNodes
 	for _, inst := range all {
-		if service, node := instancePermissions(&inst); q.allows(service) && q.allows(node) {
+		if q.readsInstance(&inst) {
 			readable = append(readable, inst)
 		}
 	}
 	return readable
+}
+
+func (q *query) readsInstance(inst *wire.CheckServiceNode) bool {
+	service, node := instancePermissions(inst)
+	if t, traced := q.rights.(*trace); traced && !(t.dns.Allows(service) && t.dns.Allows(node)) {
+		return false // so nothing is withheld from the caller
+	}
+	return q.allows(service) && q.allows(node)
 }
 
 // instancePermissions returns the permissions that a token needs to read an instance.

@@ -43,7 +43,7 @@ func agentOperations() []openapi.Operation {
 		{Request: "GET /v1/agent/metrics/stream", ID: "streamMetrics", Summary: "Stream metrics, as one line of JSON per interval",
 			Permission: "agent:read", Response: openapi.JSON[metrics.MetricsSummary]()},
 		{Request: "GET /v1/agent/dns/explain", ID: "explainDNS", Summary: "Explain this agent's response to a DNS query",
-			Permission: "service:read or node:read", Query: "dns.name dns.type", Response: openapi.JSON[messages.DNSExplanation]()},
+			Permission: "filtered by node:read and service:read", Query: "dns.name dns.type", Response: openapi.JSON[messages.DNSExplanation]()},
 		{Request: "GET /v1/agent/proxies", ID: "listProxies", Summary: "List the proxies that this agent configures",
 			Permission: "agent:read", Response: openapi.JSON[[]messages.ConnectedProxy]()},
 		{Request: "PUT /v1/agent/maintenance", ID: "setAgentMaintenance", Summary: "Turn maintenance mode on or off for the agent's node",

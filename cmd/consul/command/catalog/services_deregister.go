@@ -22,7 +22,8 @@ func newServicesDeregisterCommand(ui cli.UI) cli.Command {
 		About: `
 Removes services and their checks from the agent: either the service with the
 given -id, or the services defined in the given files. A service defined in
-the agent's own configuration returns on the next reload.
+the agent's own configuration returns on the next reload. The command uses its
+own token, and not the token or token_file in a file.
 
 With -node, the service is deregistered from another node's agent in the same
 datacenter. The command contacts that agent at its cluster address, on the

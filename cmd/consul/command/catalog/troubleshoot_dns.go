@@ -92,8 +92,11 @@ func (r dnsReport) String() string {
 		detail = plural.Count(r.Records, "record")
 	}
 	add("Response", strings.Trim(r.Code+": "+detail, ": "))
-	if r.Incomplete != "" {
-		add("Note", "This covers only what your token has read, so the real response can differ: "+r.Incomplete)
+	if r.Withheld {
+		add("Note", "The real response can differ, because DNS may read services or nodes that your token cannot.")
+	}
+	if r.Error != "" {
+		add("Note", "The servers have not listed the instances: "+r.Error)
 	}
 	for _, remedy := range r.Remedies {
 		add("Remedy", remedy)

@@ -61,20 +61,44 @@ func dnsRemedies(agent *api.Client, e *messages.DNSExplanation) []string {
 		if len(e.Lacks) > maxRules {
 			rules = append(rules, fmt.Sprintf("and %d more", len(e.Lacks)-maxRules))
 		}
-		remedies = append(remedies, "The DNS token (acl.tokens.dns, or the policy agent-dns in a secure cluster) needs these rules, "+
-			"and no rule that denies them: "+strings.Join(rules, " "))
+		remedies = append(remedies, "In the DNS token's policy (agent-dns in a secure cluster), remove any deny rule for these names, or else add: "+
+			strings.Join(rules, " "))
 	case hidden:
 		remedies = append(remedies, "The agent's DNS token (acl.tokens.dns) must be a global token that can read the service and its nodes there. "+
 			"For a peer, it must read all services and nodes.")
 	}
 	onlyHidden := hidden && (len(e.Instances) > 0 || e.Lookup.Kind != "service") && e.Cause != messages.DNSUnhealthy
 	if e.Cause != "" && !onlyHidden {
-		ctx, cancel := context.WithTimeout(context.Background(), suggestTimeout)
-		defer cancel()
-		general := strings.NewReplacer("DOMAIN", strings.TrimSuffix(e.Domain, "."), "NAME", e.Lookup.Name).Replace(remedyByCause[e.Cause])
-		remedies = append(remedies, cmp.Or(suggest(ctx, agent, e), general))
+		remedies = append(remedies, remedyForCause(agent, e))
+	}
+	if e.Error != "" && e.Cause != messages.DNSUnavailable {
+		remedies = append(remedies, remedyByCause[messages.DNSUnavailable])
 	}
 	return remedies
+}
+
+// notFoundCauses are the causes that data which is hidden from the caller can also have.
+var notFoundCauses = []messages.DNSCause{
+	messages.DNSUnknownService, messages.DNSUnknownNode, messages.DNSUnknownAddress, messages.DNSNotInMesh, messages.DNSEmptyQuery, messages.DNSNoTag,
+}
+
+// remedyForCause returns the most specific remedy for an empty response.
+func remedyForCause(agent *api.Client, e *messages.DNSExplanation) string {
+	remedy := strings.NewReplacer("DOMAIN", strings.TrimSuffix(e.Domain, "."), "NAME", e.Lookup.Name).Replace(remedyByCause[e.Cause])
+	notFound := len(e.Instances) == 0 && slices.Contains(notFoundCauses, e.Cause)
+	switch isPeer := e.Lookup.Peer != ""; {
+	case notFound && e.Withheld:
+		return "Run this command with a token that has service:read and node:read for the name."
+	case isPeer && notFound:
+		return "Check the peer's name with `consul peering list`, and that the peer exports the service."
+	case isPeer && e.Cause == messages.DNSUnhealthy:
+		return "Repair the checks, or end the maintenance, in the peer's cluster."
+	case isPeer && e.Cause == messages.DNSNoTag: // the catalog does not list a peer's names
+		return cmp.Or(suggestTag(e), remedy)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), suggestTimeout)
+	defer cancel()
+	return cmp.Or(suggest(ctx, agent, e), remedy)
 }
 
 // suggest looks for a specific remedy, such as the name that the user may have meant. It ignores errors, because the general remedy still applies.
@@ -82,16 +106,6 @@ func suggest(ctx context.Context, agent *api.Client, e *messages.DNSExplanation)
 	l, catalog := e.Lookup, agent.Catalog()
 	in := func(datacenter string) *api.QueryOptions {
 		return (&api.QueryOptions{Datacenter: datacenter, AllowStale: true}).WithContext(ctx)
-	}
-	switch {
-	case e.Cause == messages.DNSUnavailable:
-		return ""
-	case e.Incomplete != "" && len(e.Instances) == 0 && e.Cause != messages.DNSInvalidName && e.Cause != messages.DNSUnknownDatacenter:
-		return "Run this command with a token that can read more."
-	case l.Peer != "" && len(e.Instances) == 0:
-		return "Check the peer's name with `consul peering list`, and that the peer exports the service."
-	case l.Peer != "":
-		return "Change the registrations or repair the checks in the peer's cluster."
 	}
 	var names []string
 	switch e.Cause {
@@ -138,11 +152,13 @@ func suggestService(e *messages.DNSExplanation, catalog *api.Catalog, in func(st
 	}
 	switch {
 	case len(e.Instances) > 0:
-		return suggestTag(strings.Join(l.Tags, "."), e.Instances)
+		return suggestTag(e)
 	case hasName(names, l.Name):
 		return "The service is registered, but your token cannot read its nodes. Run this command with a token that has node:read."
-	case len(l.Tags) == 1 && hasName(names, l.Tags[0]):
-		return "The tag comes before the service. Query " + strings.Replace(e.Name, l.Tags[0]+"."+l.Name, l.Name+"."+l.Tags[0], 1)
+	case len(l.Tags) == 1 && hasName(names, l.Tags[0]) && !strings.Contains(e.Name, ".tag."):
+		if labels := strings.SplitN(e.Name, ".", 3); len(labels) == 3 {
+			return "The service and the tag are swapped. Query " + labels[1] + "." + labels[0] + "." + labels[2]
+		}
 	}
 	datacenters, _ := catalog.Datacenters()
 	for _, datacenter := range datacenters {
@@ -153,12 +169,13 @@ func suggestService(e *messages.DNSExplanation, catalog *api.Catalog, in func(st
 	return didYouMean("service", l.Name, names)
 }
 
-func suggestTag(tag string, instances []messages.DNSInstance) string {
+func suggestTag(e *messages.DNSExplanation) string {
+	tag := strings.Join(e.Lookup.Tags, ".")
 	if len(tag) <= len("v10") { // more likely another version than a typo
 		return ""
 	}
 	var tags []string
-	for _, inst := range instances {
+	for _, inst := range e.Instances {
 		tags = append(tags, inst.Tags...)
 	}
 	return didYouMean("tag", tag, tags)
