@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/condition"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages/statusrpc"
 )
 
@@ -126,7 +127,10 @@ func list(status statusrpc.Status, err error, datacenter string) []Event {
 // rulesOut reports whether a status would list a problem if it still existed. Only an established leader knows all problems, and
 // after a change to the token, a hidden one can be any of the earlier ones.
 func rulesOut(status statusrpc.Status, old problem) bool {
-	cause, readable := old.Cause, status.Hidden == 0 || status.Scope != "" && status.Scope == old.scope
+	cause := old.Cause
+	public := old.Node == "" && old.Service == "" && condition.Lookup(cause).Needs == acl.Right{}
+	recovered := !old.absent.IsZero() // while the token could still read it
+	readable := status.Hidden == 0 || public || recovered || status.Scope != "" && status.Scope == old.scope
 	partial := slices.ContainsFunc(status.Problems, func(p statusrpc.Problem) bool {
 		return p.Cause == condition.Incomplete || p.Cause == condition.AwaitingRestore || p.Cause == cause && p.Count > len(p.Entries)
 	})

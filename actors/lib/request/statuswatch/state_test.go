@@ -121,7 +121,14 @@ func TestEvents(t *testing.T) {
 			"2m team-a+secret+web, 2m team-a+secret, 2m team-a+secret+web",
 			[]string{began, "1m0s began problems-hidden", "3m0s" + ended, "5m0s began too-few-instances web"},
 		},
-		"changed token":   {"2m team-a+secret+web, 5m team-b+secret", []string{began, "1m0s began problems-hidden"}},
+		"changed token": {"2m team-a+secret+web, 5m team-b+secret", []string{began, "1m0s began problems-hidden"}},
+		"token changes after a recovery": {
+			"2m team-a+secret+web, 10s team-a+secret, 2m team-b+secret", []string{began, "1m0s began problems-hidden", "3m0s" + ended},
+		},
+		"every token sees it": {
+			"2m team-a+secret+no-failure-tolerance, 2m team-b+secret",
+			[]string{"1m0s began no-failure-tolerance", "1m0s began problems-hidden", "3m0s ended no-failure-tolerance"},
+		},
 		"failing handler": {"2m web!, 2m ok!, 1h ok", []string{"4m0s began too-few-instances web", "4m0s" + ended}},
 	} {
 		if got := play(t, time.Minute, tt.phases); !slices.Equal(got, tt.want) {
