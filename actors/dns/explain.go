@@ -9,6 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/messages"
@@ -106,13 +107,13 @@ func (x *explainer) shareRequests(ctx context.Context, datacenter, node string) 
 	q := x.q
 	if ask := q.askRemote; ask != nil {
 		q.askRemote = func(l lookup) (*remoteAnswer, error) {
+			own, err := x.caller.Remote.ask(ctx, l, q.set)
+			if err != nil {
+				return &remoteAnswer{}, x.failed(err)
+			}
 			found, err := ask(l)
 			if err != nil {
 				return nil, err
-			}
-			own, err := x.caller.Remote.ask(ctx, l, q.set)
-			if err != nil {
-				return nil, x.failed(err)
 			}
 			x.HiddenThere = x.HiddenThere || x.elsewhere && own.foundNode != nil && found.foundNode == nil
 			shared := &remoteAnswer{
@@ -133,7 +134,7 @@ func (x *explainer) shareRequests(ctx context.Context, datacenter, node string) 
 			}
 			own, err := x.caller.Execute(ctx, executeRequest(name, dc, datacenter, node, q.set))
 			if err != nil {
-				return nil, x.failed(err)
+				return &wire.PreparedQueryExecuteResponse{}, x.failed(err)
 			}
 			shared := *found
 			if own.Datacenter != found.Datacenter { // their nodes can have the same names
@@ -152,7 +153,12 @@ func (x *explainer) shareRequests(ctx context.Context, datacenter, node string) 
 	}
 }
 
+// failed records the error of a request with the caller's token. It returns nil for a denial, which counts as an empty result.
 func (x *explainer) failed(err error) error {
+	if errors.Is(err, wire.ErrPermissionDenied) && !errors.Is(err, endpoint.ErrTokenUnchecked) {
+		x.q.trace.withheld = true
+		return nil
+	}
 	if !errors.Is(err, wire.ErrNoDCPath) {
 		x.Error = err.Error()
 	}
@@ -182,7 +188,13 @@ func (x *explainer) addInstances(ctx context.Context) {
 	if grant, ok := t.dns.(*acl.Grant); ok {
 		x.Anonymous = grant.Anonymous
 	}
-	x.lacks(slices.DeleteFunc(x.permissions(), func(r acl.Right) bool { return !t.caller.Allows(r) })...)
+	for _, right := range x.permissions() {
+		if t.caller.Allows(right) {
+			x.lacks(right)
+		} else if x.l.kind != kindService { // these lookups check the name first, which would reveal the DNS token's rule for it
+			t.withheld = true
+		}
+	}
 	for i := range t.found {
 		x.add(&t.found[i], t.dropped[keyOf(&t.found[i])])
 	}

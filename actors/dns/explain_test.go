@@ -37,10 +37,13 @@ func TestExplainElsewhere(t *testing.T) {
 		}
 	}
 	callers["cut off"] = Caller{Rights: acl.Everything, Remote: (&fakeDatacenter{err: wire.ErrNoServers}).catalog()}
+	callers["denied"] = Caller{Rights: acl.Everything, Remote: (&fakeDatacenter{err: wire.ErrPermissionDenied}).catalog()}
 	for _, tt := range []struct{ name, dns, caller, want string }{
 		{"web.service.dc2.consul", "all", "all", "NOERROR, 1 instances"},
 		{"web.service.dc2.consul", "all", "none", "NXDOMAIN, 0 instances, incomplete"},
 		{"web.service.dc2.consul", "all", "cut off", ", 0 instances, incomplete"},
+		{"web.connect.dc2.consul", "all", "denied", "NXDOMAIN, 0 instances, incomplete"},
+		{"web.connect.dc2.consul", "denied", "denied", "NXDOMAIN, 0 instances, incomplete"},
 		{"web.service.dc2.consul", "none", "all", "NXDOMAIN, 1 instances, hidden"},
 		{"web.service.east.peer.consul", "all", "none", "NXDOMAIN, 0 instances, incomplete"},
 		{"web.service.east.peer.consul", "none", "all", "NXDOMAIN, 1 instances, hidden"},

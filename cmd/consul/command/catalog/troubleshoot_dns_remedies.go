@@ -88,7 +88,10 @@ func remedyForCause(agent *api.Client, e *messages.DNSExplanation) string {
 	notFound := len(e.Instances) == 0 && slices.Contains(notFoundCauses, e.Cause)
 	switch isPeer := e.Lookup.Peer != ""; {
 	case notFound && e.Withheld:
-		return "Run this command with a token that has service:read and node:read for the name."
+		remedy = "Run this command with a token that has service:read and node:read for the name, and for its proxies."
+		if isPeer || e.Cause != messages.DNSUnknownNode { // for a node, only the rule for its name is known
+			return remedy
+		}
 	case isPeer && notFound:
 		return "Check the peer's name with `consul peering list`, and that the peer exports the service."
 	case isPeer && e.Cause == messages.DNSUnhealthy:
