@@ -94,6 +94,9 @@ func (a *gossipActor) searchFound(ctx actor.Context, msg *agentsFound) {
 		err = errors.New(strings.Join(msg.problems, "; "))
 	}
 	addrs := worthJoining(msg.addrs, a.cfg.View.Load().Members, a.clientCluster() != "")
+	if a.cfg.Pool == messages.LAN {
+		addrs = append(addrs, leftVoters(a.cfg.View.Load().Members, a.cfg.Raft.Load())...)
+	}
 	if len(addrs) == 0 || a.shared.join.phase != joinSearching || !a.lacksServers() {
 		a.advanceJoinAfter(ctx, searchEnded, &joinAttempt{err: err})
 		return

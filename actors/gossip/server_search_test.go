@@ -100,6 +100,40 @@ func TestSearchRespectsLeaves(t *testing.T) {
 	}
 }
 
+// The only voter has left, and returns with a join list that does not lead to this server.
+func TestVoterThatLeftIsFound(t *testing.T) {
+	for name, tt := range map[string]struct {
+		leader string
+		peer   messages.RaftServer
+		joins  bool
+	}{
+		"needed for a leader": {"", messages.RaftServer{ID: "id-voter", Voter: true}, true},
+		"there is a leader":   {"leader", messages.RaftServer{ID: "id-voter", Voter: true}, false},
+		"has no vote":         {"", messages.RaftServer{ID: "id-voter"}, false},
+		"was removed":         {"", messages.RaftServer{ID: "id-other", Voter: true}, false},
+	} {
+		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
+			hub, voter := start(t, configOn(at[1], "hub", "consul")), start(t, configOn(at[2], "voter", "consul", at[1]))
+			cfg := configOn(at[0], "a", "consul", at[1])
+			cfg.Raft = new(messages.Published[messages.RaftStatus])
+			cfg.Raft.Publish(&messages.RaftStatus{LeaderAddr: tt.leader, Peers: func() []messages.RaftServer { return []messages.RaftServer{tt.peer} }})
+			a := start(t, cfg)
+			time.Sleep(time.Minute)
+			for _, server := range []*agent{hub, voter} {
+				server.leave(t)
+				server.kill(t)
+			}
+			time.Sleep(2 * time.Minute)
+			at[2].down.Store(false)
+			start(t, configOn(at[2], "voter", "consul"))
+			time.Sleep(2 * time.Minute)
+			if joined := a.status("voter") == messages.MemberAlive; joined != tt.joins {
+				t.Errorf("%s: joined is %t", name, joined)
+			}
+		})
+	}
+}
+
 func TestRetryMaxAfterReload(t *testing.T) {
 	inVirtualTime(t, 2, func(t *testing.T, at []*memTransport) {
 		cfg := configOn(at[0], "a", "node")
