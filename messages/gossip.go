@@ -242,15 +242,13 @@ func (v *PoolView) Listening(names []string) []string {
 	return v.passing(names, v.Listens)
 }
 
-// Running is like Reach, for the members whose agent lists itself as alive, which it does not during its leave.
+// Running is like Reach, for the members whose agent lists itself as alive, which it does not during its leave. It sends no ping,
+// because that would exchange gossip with whichever agent has the address now.
 func (v *PoolView) Running(names []string) []string {
-	if v == nil || v.Ping == nil {
+	if v == nil || v.ReadPool == nil {
 		return nil
 	}
 	return v.passing(names, func(m Member) bool {
-		if !v.Ping(m) {
-			return false
-		}
 		pool, _ := v.ReadPool(netip.AddrPortFrom(m.Addr, m.Port)) // a leaving agent rejects the connection
 		return slices.ContainsFunc(pool, func(own Member) bool {
 			return own.Name == m.Name && own.Tags["id"] == m.Tags["id"] && own.Status == MemberAlive

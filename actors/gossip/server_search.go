@@ -74,6 +74,22 @@ func (a *gossipActor) search() {
 		sources = append(sources, serversAmong(a.cfg.Join, a.cfg.View.Load().Members, a.lib.port))
 	}
 	a.bridge.findAgents(searchJoin, sources)
+	a.joinLeftVoters()
+}
+
+// joinLeftVoters joins each such voter that runs again. It checks the node ID first, because the address may have been reused.
+func (a *gossipActor) joinLeftVoters() {
+	view, b := a.cfg.View.Load(), a.bridge
+	voters := leftVoters(view.Members, a.cfg.Raft.Load())
+	if a.cfg.Pool != messages.LAN || len(voters) == 0 {
+		return
+	}
+	go func() {
+		for _, name := range view.Running(voters) {
+			m, _ := view.Member(name)
+			b.send(&messages.JoinPool{Addresses: []string{address(m)}, Automatic: true})
+		}
+	}()
 }
 
 // serversAmong returns a source of the addresses of -join that belong to known servers. The others served only the agent's start, and may
@@ -94,9 +110,6 @@ func (a *gossipActor) searchFound(ctx actor.Context, msg *agentsFound) {
 		err = errors.New(strings.Join(msg.problems, "; "))
 	}
 	addrs := worthJoining(msg.addrs, a.cfg.View.Load().Members, a.clientCluster() != "")
-	if a.cfg.Pool == messages.LAN {
-		addrs = append(addrs, leftVoters(a.cfg.View.Load().Members, a.cfg.Raft.Load())...)
-	}
 	if len(addrs) == 0 || a.shared.join.phase != joinSearching || !a.lacksServers() {
 		a.advanceJoinAfter(ctx, searchEnded, &joinAttempt{err: err})
 		return

@@ -105,12 +105,14 @@ func TestVoterThatLeftIsFound(t *testing.T) {
 	for name, tt := range map[string]struct {
 		leader string
 		peer   messages.RaftServer
+		id     string // of the server that then runs at its address
 		joins  bool
 	}{
-		"needed for a leader": {"", messages.RaftServer{ID: "id-voter", Voter: true}, true},
-		"there is a leader":   {"leader", messages.RaftServer{ID: "id-voter", Voter: true}, false},
-		"has no vote":         {"", messages.RaftServer{ID: "id-voter"}, false},
-		"was removed":         {"", messages.RaftServer{ID: "id-other", Voter: true}, false},
+		"needed for a leader": {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", true},
+		"already the leader":  {"leader", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", true},
+		"address is reused":   {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-new", false},
+		"has no vote":         {"", messages.RaftServer{ID: "id-voter"}, "id-voter", false},
+		"was removed":         {"", messages.RaftServer{ID: "id-other", Voter: true}, "id-voter", false},
 	} {
 		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
 			hub, voter := start(t, configOn(at[1], "hub", "consul")), start(t, configOn(at[2], "voter", "consul", at[1]))
@@ -125,7 +127,9 @@ func TestVoterThatLeftIsFound(t *testing.T) {
 			}
 			time.Sleep(2 * time.Minute)
 			at[2].down.Store(false)
-			start(t, configOn(at[2], "voter", "consul"))
+			returned := configOn(at[2], "voter", "consul")
+			returned.NodeID = tt.id
+			start(t, returned)
 			time.Sleep(2 * time.Minute)
 			if joined := a.status("voter") == messages.MemberAlive; joined != tt.joins {
 				t.Errorf("%s: joined is %t", name, joined)

@@ -61,19 +61,19 @@ func worthJoining(addrs []string, members []messages.Member, mayMove bool) []str
 	})
 }
 
-// leftVoters returns the addresses of the voters that have left, if this server has no leader. Such a voter is not retired: the last one keeps
-// its vote when it leaves, and has forgotten the pool when it returns. status may be nil.
-func leftVoters(members []messages.Member, status *messages.RaftStatus) (addrs []string) {
-	if status == nil || status.LeaderAddr != "" || status.Peers == nil {
+// leftVoters returns the names of the members that have left, but still have a vote. They are not retired: the last voter keeps its vote
+// when it leaves, and has forgotten the pool when it returns. status may be nil.
+func leftVoters(members []messages.Member, status *messages.RaftStatus) (names []string) {
+	if status == nil || status.Peers == nil {
 		return nil
 	}
 	peers := status.Peers()
 	for _, m := range members {
 		if m.Status == messages.MemberLeft && slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.Voter && p.ID == m.Tags["id"] }) {
-			addrs = append(addrs, address(m))
+			names = append(names, m.Name)
 		}
 	}
-	return addrs
+	return names
 }
 
 // cutNodeName splits a join address after its optional prefix "name/".

@@ -132,7 +132,7 @@ func TestOldLeaveOfClient(t *testing.T) {
 		m.Tags[messages.ClusterTag] = tt.cluster
 		cfg := Config{LAN: new(messages.Published[messages.PoolView])}
 		cfg.LAN.Publish(&messages.PoolView{
-			Members: []messages.Member{m}, Ping: func(messages.Member) bool { return tt.own != messages.MemberFailed },
+			Members:  []messages.Member{m},
 			ReadPool: func(netip.AddrPort) ([]messages.Member, error) { return []messages.Member{client("a", tt.own)}, nil },
 		})
 		synctest.Test(t, func(t *testing.T) {
