@@ -116,6 +116,11 @@ func (s *site) locked(do func()) {
 	do()
 }
 
+func (s *site) pingCount() (n int) {
+	s.locked(func() { n = s.pings })
+	return n
+}
+
 func (s *site) setLeader(found bool) {
 	s.locked(func() { s.leader = found })
 	pass(usedInterval + 2*time.Second)
@@ -278,8 +283,8 @@ func TestRetiredAgentIsNotRejoined(t *testing.T) {
 	inSite(t, []messages.Member{node(2, "left")}, func(s *site) {
 		s.respond(node(2, ""))
 		s.setLeader(false)
-		if pass(time.Minute); s.pings > 0 || len(s.rejoins) > 0 {
-			s.t.Errorf("%d pings, and joins of %v", s.pings, s.rejoins)
+		if pass(time.Minute); s.pingCount() > 0 || len(s.rejoins) > 0 {
+			s.t.Errorf("%d pings, and joins of %v", s.pingCount(), s.rejoins)
 		}
 	})
 }
@@ -297,8 +302,8 @@ func TestOutageEnds(t *testing.T) {
 
 		s.router.Tell(&messages.Reconfigure{DNS: messages.DNSConfig{DisableGossipHealth: true}})
 		synctest.Wait()
-		before := s.pings
-		if s.expect(false); s.pings > before {
+		before := s.pingCount()
+		if s.expect(false); s.pingCount() > before {
 			s.t.Error("the agent pings although the feature is off")
 		}
 		s.router.Tell(&messages.Reconfigure{})
@@ -325,12 +330,12 @@ func TestPingsOfManyFailures(t *testing.T) {
 		survivors := members[failed:]
 		s.respond(survivors...)
 		s.gossip(survivors...)
-		if pass(3 * time.Second); len(*s.cfg.Omitted.Load()) != failed || s.pings > failed+50 {
-			s.t.Errorf("%d machines are omitted after %d pings; want %d after about as many", len(*s.cfg.Omitted.Load()), s.pings, failed)
+		if pass(3 * time.Second); len(*s.cfg.Omitted.Load()) != failed || s.pingCount() > failed+50 {
+			s.t.Errorf("%d machines are omitted after %d pings; want %d after about as many", len(*s.cfg.Omitted.Load()), s.pingCount(), failed)
 		}
-		before := s.pings
-		if pass(time.Minute); s.pings == before || s.pings-before > 60*turnPings/2 {
-			s.t.Errorf("%d pings in the next minute", s.pings-before)
+		before := s.pingCount()
+		if pass(time.Minute); s.pingCount() == before || s.pingCount()-before > 60*turnPings/2 {
+			s.t.Errorf("%d pings in the next minute", s.pingCount()-before)
 		}
 	})
 }
