@@ -11,7 +11,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
 )
 
-func (s *server) logsQueries() bool { return s.log.Core().Enabled(zap.DebugLevel) }
+func (s *server) logsQueries() bool { return logfield.DebugIsRead(s.log) }
 
 // logQuery logs a response and its question, with Consul's message.
 func (s *server) logQuery(m *dns.Msg, client netip.Addr, network string, began time.Time) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
@@ -117,10 +118,18 @@ func TestReasonDisplacesNothing(t *testing.T) {
 	}
 }
 
+// keepingCore accepts debug lines at every level, as an agent's log does for its recent lines.
+type keepingCore struct {
+	zapcore.Core
+	level zap.AtomicLevel
+}
+
+func (c keepingCore) Heard(l zapcore.Level) bool { return c.level.Enabled(l) }
+
 func TestQueriesAreLogged(t *testing.T) {
 	level := zap.NewAtomicLevelAt(zap.InfoLevel)
-	core, logged := observer.New(level)
-	s := newFixture(t, func(cfg *Config) { cfg.Logger = zap.New(core) }).put(t, node("a", "10.0.0.1"))
+	core, logged := observer.New(zap.DebugLevel)
+	s := newFixture(t, func(cfg *Config) { cfg.Logger = zap.New(keepingCore{core, level}) }).put(t, node("a", "10.0.0.1"))
 	h := s.handler(t)
 	r := newReader(h)
 	req := new(dns.Msg).SetQuestion("a.node.consul.", dns.TypeA)

@@ -14,11 +14,11 @@ import (
 	"unicode"
 
 	"go.uber.org/zap"
-	"go.uber.org/zap/zapcore"
 
 	"github.com/actor-consul/consul/actors/http/promtraffic"
 	"github.com/actor-consul/consul/actors/http/transport"
 	"github.com/actor-consul/consul/actors/lib/actorkit/listener"
+	"github.com/actor-consul/consul/actors/lib/actorkit/logfield"
 	"github.com/actor-consul/consul/actors/lib/actorkit/panics"
 	"github.com/actor-consul/consul/actors/lib/request/fair"
 	"github.com/actor-consul/consul/actors/lib/request/healthstream"
@@ -216,12 +216,7 @@ func (a *api) respondNoRoute(w *writer, r *request) {
 }
 
 // logsRequests reports whether anybody reads the line about each request.
-func (a *api) logsRequests() bool {
-	if core, ok := a.log.Core().(interface{ Heard(zapcore.Level) bool }); ok {
-		return core.Heard(zapcore.DebugLevel)
-	}
-	return a.log.Core().Enabled(zapcore.DebugLevel)
-}
+func (a *api) logsRequests() bool { return logfield.DebugIsRead(a.log) }
 
 // logRequest logs a request that has been answered.
 func (a *api) logRequest(r *request) {
