@@ -206,7 +206,7 @@ func (x *explainer) addInstances(ctx context.Context) {
 	})
 	// As in the other routes, a client without a token does not learn whether anything is hidden.
 	grant, ok := t.caller.(*acl.Grant)
-	x.Withheld = t.withheld || ok && grant.Anonymous && !(grant.Allows(acl.ServiceReadAll) && grant.Allows(acl.NodeReadAll))
+	x.Withheld = t.withheld || ok && grant.Anonymous && (!grant.Allows(acl.ServiceReadAll) || !grant.Allows(acl.NodeReadAll))
 }
 
 // lacks reports whether the DNS token lacks one of these permissions, and adds those to the explanation.

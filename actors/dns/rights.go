@@ -28,7 +28,7 @@ func (q *query) visible(all wire.CheckServiceNodes) wire.CheckServiceNodes {
 
 func (q *query) readsInstance(inst *wire.CheckServiceNode) bool {
 	service, node := instancePermissions(inst)
-	if t, traced := q.rights.(*trace); traced && !(t.dns.Allows(service) && t.dns.Allows(node)) {
+	if t, traced := q.rights.(*trace); traced && (!t.dns.Allows(service) || !t.dns.Allows(node)) {
 		return false // so nothing is withheld from the caller
 	}
 	return q.allows(service) && q.allows(node)
