@@ -250,8 +250,10 @@ func (v *PoolView) Running(names []string) []string {
 	}
 	return v.passing(names, func(m Member) bool {
 		pool, _ := v.ReadPool(netip.AddrPortFrom(m.Addr, m.Port)) // a leaving agent rejects the connection
+		isServer, cluster := m.Tags["role"] == "consul", m.Tags[ClusterTag]
 		return slices.ContainsFunc(pool, func(own Member) bool {
-			return own.Name == m.Name && own.Tags["id"] == m.Tags["id"] && own.Status == MemberAlive
+			wiped := isServer && cluster != "" && own.Tags[ClusterTag] != cluster // a configured node ID outlasts the data
+			return own.Name == m.Name && own.Tags["id"] == m.Tags["id"] && own.Status == MemberAlive && !wiped
 		})
 	})
 }

@@ -103,20 +103,22 @@ func TestSearchRespectsLeaves(t *testing.T) {
 // The only voter has left, and returns with a join list that does not lead to this server.
 func TestVoterThatLeftIsFound(t *testing.T) {
 	for name, tt := range map[string]struct {
-		leader string
-		peer   messages.RaftServer
-		id     string // of the server that then runs at its address
-		joins  bool
+		leader      string
+		peer        messages.RaftServer
+		id, cluster string // of the server that then runs at its address
+		joins       bool
 	}{
-		"needed for a leader": {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", true},
-		"already the leader":  {"leader", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", true},
-		"address is reused":   {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-new", false},
-		"has no vote":         {"", messages.RaftServer{ID: "id-voter"}, "id-voter", false},
-		"was removed":         {"", messages.RaftServer{ID: "id-other", Voter: true}, "id-voter", false},
+		"needed for a leader": {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "old", true},
+		"already the leader":  {"leader", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "old", true},
+		"address is reused":   {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-new", "", false},
+		"wiped, with node_id": {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "", false},
+		"has no vote":         {"", messages.RaftServer{ID: "id-voter"}, "id-voter", "old", false},
+		"was removed":         {"", messages.RaftServer{ID: "id-other", Voter: true}, "id-voter", "old", false},
 	} {
 		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
-			hub, voter := start(t, configOn(at[1], "hub", "consul")), start(t, configOn(at[2], "voter", "consul", at[1]))
-			cfg := configOn(at[0], "a", "consul", at[1])
+			cfg, first := configOn(at[0], "a", "consul", at[1]), configOn(at[2], "voter", "consul", at[1])
+			cfg.Tags[messages.ClusterTag], first.Tags[messages.ClusterTag] = "old", "old"
+			hub, voter := start(t, configOn(at[1], "hub", "consul")), start(t, first)
 			cfg.Raft = new(messages.Published[messages.RaftStatus])
 			cfg.Raft.Publish(&messages.RaftStatus{LeaderAddr: tt.leader, Peers: func() []messages.RaftServer { return []messages.RaftServer{tt.peer} }})
 			a := start(t, cfg)
@@ -128,7 +130,7 @@ func TestVoterThatLeftIsFound(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			at[2].down.Store(false)
 			returned := configOn(at[2], "voter", "consul")
-			returned.NodeID = tt.id
+			returned.NodeID, returned.Tags[messages.ClusterTag] = tt.id, tt.cluster
 			start(t, returned)
 			time.Sleep(2 * time.Minute)
 			if joined := a.status("voter") == messages.MemberAlive; joined != tt.joins {
