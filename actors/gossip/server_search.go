@@ -79,9 +79,12 @@ func (a *gossipActor) search() {
 
 // joinLeftVoters joins each such voter that runs again. It checks the node ID first, because the address may have been reused.
 func (a *gossipActor) joinLeftVoters() {
+	if a.cfg.Pool != messages.LAN {
+		return
+	}
 	view, b := a.cfg.View.Load(), a.bridge
 	voters := leftVoters(view.Members, a.cfg.Raft.Load())
-	if a.cfg.Pool != messages.LAN || len(voters) == 0 {
+	if len(voters) == 0 {
 		return
 	}
 	go func() {
