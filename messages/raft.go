@@ -119,6 +119,7 @@ type RaftProgress struct {
 	Leaving     bool          // it is about to leave the peer set
 	CatchingUp  bool          // it started with an empty log, and may still lack entries that it had acknowledged
 	PeersFile   bool          // it is waiting to apply peers.json
+	ChoosingID  bool          // it may be about to create a cluster ID; read this before the ID
 	Stopping    bool          // its agent is about to exit
 	KeepsVote   bool          // it is stopping without a leave, so the quorum will not shrink
 }

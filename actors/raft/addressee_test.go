@@ -255,6 +255,66 @@ func TestClusterIDWaitsForEveryPeer(t *testing.T) {
 	})
 }
 
+// TestTwoLeadersCreateOneClusterID transfers the leadership while the leader polls for an ID. Its Raft connections are then held up,
+// so it still leads when both polls end.
+func TestTwoLeadersCreateOneClusterID(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		var first, second atomic.Pointer[testServer]
+		polled, caughtUp := make(chan struct{}), make(chan struct{})
+		all := newCluster(t, func(c *Config) {
+			overPipes(c)
+			own, dial, status := c.Advertise, c.Dial, c.Status
+			c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
+				conn, err := dial(ctx, address)
+				return heldConn{conn, func() {
+					from, to := first.Load(), second.Load()
+					if to == nil || own != from.cfg.Advertise && address != from.cfg.Advertise {
+						return
+					}
+					if to.status.Load().Stats()["term"] != from.status.Load().Stats()["term"] {
+						<-caughtUp
+					}
+				}}, err
+			}
+			var probes atomic.Int32
+			c.Probe = func(ctx context.Context, address string) (*wire.RaftStats, error) {
+				stats, err := probeServer(ctx, address)
+				if status.Load().Leads() && probes.Add(1) <= 2 { // a new leader's first poll
+					<-polled
+				}
+				return stats, err
+			}
+		})
+		leader, followers := leaderOf(t, all...)
+		next := followers[0]
+		first.Store(leader)
+		second.Store(next)
+		go do(leader, &messages.TransferLeadership{ID: next.cfg.NodeID, Address: next.cfg.Advertise}) //nolint:errcheck // see the next line
+		await(t, "two servers lead", func() bool { return next.status.Load().Leads() && leader.status.Load().Leads() })
+		synctest.Wait()
+		close(polled)
+		synctest.Wait()
+		close(caughtUp)
+		time.Sleep(time.Minute)
+		for _, s := range followers {
+			if got, want := s.status.Load().ClusterID(), leader.status.Load().ClusterID(); got != want || got == "" {
+				t.Errorf("%s has the cluster ID %q, and %s has %q", s.cfg.NodeID, got, leader.cfg.NodeID, want)
+			}
+		}
+	})
+}
+
+// heldConn calls hold before each write.
+type heldConn struct {
+	net.Conn
+	hold func()
+}
+
+func (c heldConn) Write(b []byte) (int, error) {
+	c.hold()
+	return c.Conn.Write(b)
+}
+
 func TestCheckCertificate(t *testing.T) {
 	pair, err := agentca.New(agentca.Options{}, time.Now())
 	if err != nil {

@@ -55,6 +55,7 @@ type node struct {
 	fence       atomic.Pointer[fence]          // nil: no server is fenced off
 	announced   atomic.Pointer[role]           // see announce
 	cluster     atomic.Pointer[string]         // the cluster ID; nil until it is known
+	choosingID  atomic.Bool                    // a clusterChosen will arrive; see pollClusterID
 	founder     atomic.Bool                    // it has created its cluster at this start; see yieldTo
 	foreign     atomic.Pointer[foreignContact] // the latest; nil if there was none
 	catchUp     atomic.Pointer[catchUpTarget]  // the target of lost_log.go; nil if there is none

@@ -158,22 +158,22 @@ func (f *foreignContact) conditions() []statusrpc.Condition {
 // chooseCluster makes a leader without a cluster ID poll its peers for one.
 func (a *raftActor) chooseCluster() {
 	n, term := a.node, a.role.term
-	if !a.role.leads() || a.choosingCluster || n.clusterID() != "" {
+	if !a.role.leads() || n.clusterID() != "" || n.choosingID.Swap(true) {
 		return
 	}
-	a.choosingCluster = true
 	n.running.Go(func() { n.notify(&clusterChosen{term, n.pollClusterID(n.stream.ctx)}) })
 }
 
 func (a *raftActor) clusterChosen(msg *clusterChosen) {
-	a.choosingCluster = false
 	if a.role.leads() && a.role.term == msg.term {
 		a.node.learnCluster(msg.id)
 	}
+	a.node.choosingID.Store(false) // last, so that a peer's poll sees either this or the ID
 }
 
 // pollClusterID returns a peer's cluster ID. It returns a new one only if every peer has a log and confirms that it has no ID, so that
-// a cluster never gets two. Consul and earlier releases cannot confirm that.
+// a cluster never gets two. Consul and earlier releases cannot confirm that. Nor can a peer that is polling too: it may not have noticed
+// yet that it was deposed.
 func (n *node) pollClusterID(ctx context.Context) string {
 	confirmed := true
 	for _, r := range n.poll(ctx, n.otherPeers()) {
@@ -182,6 +182,8 @@ func (n *node) pollClusterID(ctx context.Context) string {
 			confirmed = false
 		case r.stats.Self.Cluster != "":
 			return r.stats.Self.Cluster
+		case r.stats.ChoosingID:
+			confirmed = false
 		}
 	}
 	if !confirmed {

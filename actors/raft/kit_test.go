@@ -172,7 +172,7 @@ func probeServer(_ context.Context, address string) (*wire.RaftStats, error) {
 		Self: &wire.ServerSelf{ID: s.cfg.NodeID, Cluster: status.ClusterID()},
 	}
 	stats.LastTerm, stats.LastIndex = messages.LastEntry(own)
-	stats.CatchingUp, stats.PeersFile = p.CatchingUp, p.PeersFile
+	stats.CatchingUp, stats.PeersFile, stats.ChoosingID = p.CatchingUp, p.PeersFile, p.ChoosingID
 	stats.Stopping, stats.KeepsVote = p.Stopping, p.KeepsVote
 	stats.Peers = new(wire.RaftConfigurationResponse)
 	for _, peer := range status.Peers() {

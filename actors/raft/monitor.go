@@ -360,7 +360,7 @@ func (n *node) progress(r role) messages.RaftProgress {
 	if stop := n.cfg.Stopping; stop != nil && stop.Load() != nil {
 		p.Stopping, p.KeepsVote = true, stop.Load().Begin.Stay
 	}
-	p.CatchingUp, p.PeersFile = n.catchingUp(), n.listed.Load() != nil
+	p.CatchingUp, p.PeersFile, p.ChoosingID = n.catchingUp(), n.listed.Load() != nil, n.choosingID.Load()
 	if p.Hung {
 		p.Problem = "its raft actor is hung"
 	}

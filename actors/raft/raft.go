@@ -61,8 +61,6 @@ type raftActor struct {
 	archives  archives
 	monitor   *monitoring
 
-	choosingCluster bool // a clusterChosen will arrive
-
 	noLeaderReason string // the last reason that was logged
 }
 
@@ -223,7 +221,7 @@ func (a *raftActor) handleBeforeOpen(msg any) {
 		msg.Refuse(messages.ErrUnavailable) // closes a connection; the peer then connects again
 	case *messages.MembersChanged:
 	case *nodeStopped:
-		a.early, a.choosingCluster = nil, false // they came from the previous node
+		a.early = nil // they came from the previous node
 	case *roleChanged, *voterAnswered, *logWriteStatus, *writableChecked, *fsmFailed, *clusterChosen, *clusterLearned:
 		a.early = append(a.early, msg)
 	default:

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/netip"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -112,6 +113,23 @@ func TestCheckReportsDiskLatency(t *testing.T) {
 		err := s.pool.Check(t.Context(), s.addr(), time.Minute, false)
 		if got := s.pool.DiskLatency(); err != nil || got != want {
 			t.Errorf("the latency is %v, %v; want %v", got, err, want)
+		}
+	}
+}
+
+func TestStatsReportEveryFlagOfTheProgress(t *testing.T) {
+	s := startServer(t, nil)
+	for field := range reflect.TypeFor[messages.RaftProgress]().Fields() {
+		if field.Type.Kind() != reflect.Bool {
+			continue
+		}
+		var progress messages.RaftProgress
+		reflect.ValueOf(&progress).Elem().FieldByName(field.Name).SetBool(true)
+		status := *s.status.Load()
+		status.Progress = func() messages.RaftProgress { return progress }
+		s.status.Publish(&status)
+		if stats, err := s.pool.RaftStats(t.Context(), s.addr()); err != nil || !reflect.ValueOf(*stats).FieldByName(field.Name).Bool() {
+			t.Errorf("with %s, the stats are %+v, %v", field.Name, stats, err)
 		}
 	}
 }

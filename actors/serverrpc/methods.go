@@ -173,6 +173,7 @@ func (l *localMethods) raftStats(_ context.Context, args *wire.ProbeRequest, rep
 		KeepsVote:   progress.KeepsVote,
 		CatchingUp:  progress.CatchingUp,
 		PeersFile:   progress.PeersFile,
+		ChoosingID:  progress.ChoosingID,
 		Padding:     args.ResponsePadding(),
 		Self:        l.self(s),
 	}

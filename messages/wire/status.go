@@ -80,6 +80,7 @@ type RaftStats struct {
 	KeepsVote   bool          `codec:",omitempty"`
 	CatchingUp  bool          `codec:",omitempty"`
 	PeersFile   bool          `codec:",omitempty"`
+	ChoosingID  bool          `codec:",omitempty"`
 	Padding     string        `codec:",omitempty"`
 
 	// Self identifies the server that responds. Consul and releases up to 0.5.0 omit it.
