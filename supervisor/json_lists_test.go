@@ -37,6 +37,7 @@ func TestForwardedListsEqualLeaders(t *testing.T) {
 			"query?", "coordinate/nodes?", "coordinate/nodes?segment=x&", "acl/tokens?", "acl/policies?", "acl/roles?", "acl/binding-rules?",
 			"config/service-defaults?", "config/proxy-defaults?", "config/service-intentions?",
 			"internal/ui/nodes?", "internal/ui/services?", "internal/ui/services?health&", "internal/ui/services?peer=*&",
+			"internal/ui/services?brief&", "internal/ui/services?health&brief&",
 		} {
 			for _, token := range []string{matrixManager, some.secret, "anonymous"} {
 				c.compareLists("GET /v1/"+path+c.pick("", "", "pretty", "consistent", "index=1&wait=1ms"), token)

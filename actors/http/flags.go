@@ -12,6 +12,7 @@ import (
 // more than was meant.
 var flags = map[string]func(text string, err error) error{
 	"all":                     nil,
+	"brief":                   nil,
 	"cached":                  nil,
 	"consistent":              nil,
 	"explain":                 nil,

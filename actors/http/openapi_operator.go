@@ -100,7 +100,8 @@ func snapshotOperations() []openapi.Operation {
 func internalOperations() []openapi.Operation {
 	return []openapi.Operation{
 		{Request: "GET /v1/internal/ui/services", ID: "listServiceSummaries", Summary: "Summarize all services",
-			Permission: "filtered by node:read and service:read", Query: readQuery + "filter peer health", Response: openapi.JSON[[]wire.ListedService]()},
+			Permission: "filtered by node:read and service:read", Query: readQuery + "filter peer health brief",
+			Response: openapi.JSON[[]wire.ListedService]().Or(openapi.JSON[[]wire.BriefService]())},
 		{Request: "GET /v1/internal/ui/nodes", ID: "listNodeDetails", Summary: "List the nodes with their services and checks",
 			Permission: "filtered by node:read and service:read", Query: readQuery + "filter", Response: openapi.JSON[[]wire.NodeInfo]()},
 		{Request: "GET /v1/internal/ui/node/{node}", ID: "getNodeDetails", Summary: "Get a node with its services and checks",

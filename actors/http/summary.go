@@ -19,9 +19,9 @@ var (
 			case args.PeerName == wire.WildcardName:
 				args.Form, args.PeerName = wire.DumpImports, "" // without a peer, the reply has all imports
 			case r.flag("health"):
-				args.Form, args.Brief = wire.DumpHealth, ui.FromPage(r.Context())
+				args.Form, args.Brief = wire.DumpHealth, r.wantsBriefs()
 			default:
-				args.Form, args.Brief = wire.DumpSummaries, ui.FromPage(r.Context())
+				args.Form, args.Brief = wire.DumpSummaries, r.wantsBriefs()
 			}
 			return nil
 		},
@@ -33,7 +33,7 @@ var (
 				}
 				return jsonAnswer(byPeer), nil
 			}
-			if ui.FromPage(r.Context()) {
+			if r.wantsBriefs() {
 				return jsonAnswer(servicehealth.ListBriefs(reply, r.flag("health"))), nil
 			}
 			return jsonAnswer(orEmpty(servicehealth.ListDump(reply, r.flag("health")))), nil
@@ -64,6 +64,8 @@ var uiOverview = query[wire.DCSpecificRequest, wire.CatalogSummary]{
 	plainErrors: true, read: endpoint.CatalogOverview, args: datacenterArgs, tenancy: refusePartition,
 	show: replyAsJSON[wire.CatalogSummary],
 }.handle
+
+func (r *request) wantsBriefs() bool { return ui.FromPage(r.Context()) || r.flag("brief") }
 
 // pageParam returns a parameter that only pages can set, and that is therefore not part of the API.
 func (r *request) pageParam(name string) string {

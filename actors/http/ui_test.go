@@ -112,6 +112,7 @@ func TestSummaries(t *testing.T) {
 		{request: "PUT /v1/catalog/register", want: `true`, body: `{"Node":"far","Address":"10.1.1.2","Service":{"Service":"db","Port":83}}`},
 		{request: "GET /v1/internal/ui/services", headers: noLevel, want: `[{"Name":"db","Datacenter":"dc1","Tags":null,"Nodes":["ext","far"],
 			"InstanceCount":2,"ChecksPassing":1,"ChecksWarning":0,"ChecksCritical":0,` + rest + `}]`},
+		{request: "GET /v1/internal/ui/services?health&brief", headers: noLevel, want: `[{"Name":"db","Nodes":["ext","far"],"InstanceCount":2,"Listed":true}]`},
 		{request: "GET /v1/internal/ui/node/nope", status: 404, headers: noLevel},
 		{request: "GET /v1/internal/ui/node/ext", headers: noLevel, want: `{"Address":"10.1.1.1","ID":"","Node":"ext","Meta":null,"TaggedAddresses":null,
 			"Checks":[{"CheckID":"c","Definition":{},"ExposedPort":0,"Interval":"","Name":"c","Node":"ext","Notes":"","Output":"","ServiceID":"","ServiceName":"","ServiceTags":null,"Status":"passing","Timeout":"","Type":""}],

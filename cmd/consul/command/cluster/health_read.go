@@ -101,6 +101,7 @@ func (q healthQuery) addParameters(r *http.Request) {
 		}
 	case strings.HasSuffix(path, "/v1/internal/ui/services"):
 		query.Set("health", "")
+		query.Set("brief", "")
 	case strings.HasSuffix(path, "/v1/agent/checks"):
 		query.Set("timing", "")
 	}
