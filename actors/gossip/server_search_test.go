@@ -106,18 +106,20 @@ func TestVoterThatLeftIsFound(t *testing.T) {
 		leader      string
 		peer        messages.RaftServer
 		id, cluster string // of the server that then runs at its address
+		before      string // the cluster ID until then
 		joins       bool
 	}{
-		"needed for a leader": {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "old", true},
-		"already the leader":  {"leader", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "old", true},
-		"address is reused":   {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-new", "", false},
-		"wiped, with node_id": {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "", false},
-		"has no vote":         {"", messages.RaftServer{ID: "id-voter"}, "id-voter", "old", false},
-		"was removed":         {"", messages.RaftServer{ID: "id-other", Voter: true}, "id-voter", "old", false},
+		"needed for a leader":  {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "old", "old", true},
+		"already the leader":   {"leader", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "old", "old", true},
+		"address is reused":    {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-new", "", "old", false},
+		"wiped, with node_id":  {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "", "old", false},
+		"wiped, beside Consul": {"", messages.RaftServer{ID: "id-voter", Voter: true}, "id-voter", "", "", false},
+		"has no vote":          {"", messages.RaftServer{ID: "id-voter"}, "id-voter", "old", "old", false},
+		"was removed":          {"", messages.RaftServer{ID: "id-other", Voter: true}, "id-voter", "old", "old", false},
 	} {
 		inVirtualTime(t, 3, func(t *testing.T, at []*memTransport) {
 			cfg, first := configOn(at[0], "a", "consul", at[1]), configOn(at[2], "voter", "consul", at[1])
-			cfg.Tags[messages.ClusterTag], first.Tags[messages.ClusterTag] = "old", "old"
+			cfg.Tags[messages.ClusterTag], first.Tags[messages.ClusterTag] = tt.before, tt.before
 			hub, voter := start(t, configOn(at[1], "hub", "consul")), start(t, first)
 			cfg.Raft = new(messages.Published[messages.RaftStatus])
 			cfg.Raft.Publish(&messages.RaftStatus{LeaderAddr: tt.leader, Peers: func() []messages.RaftServer { return []messages.RaftServer{tt.peer} }})

@@ -62,14 +62,16 @@ func worthJoining(addrs []string, members []messages.Member, mayMove bool) []str
 }
 
 // leftVoters returns the names of the members that have left, but still have a vote. They are not retired: the last voter keeps its vote
-// when it leaves, and has forgotten the pool when it returns. status may be nil.
+// when it leaves, and has forgotten the pool when it returns. Without a cluster ID, it looks like a wiped server with the same node_id,
+// and is omitted. status may be nil.
 func leftVoters(members []messages.Member, status *messages.RaftStatus) (names []string) {
 	if status == nil || status.Peers == nil {
 		return nil
 	}
 	peers := status.Peers()
 	for _, m := range members {
-		if m.Status == messages.MemberLeft && slices.ContainsFunc(peers, func(p messages.RaftServer) bool { return p.Voter && p.ID == m.Tags["id"] }) {
+		votes := func(p messages.RaftServer) bool { return p.Voter && p.ID == m.Tags["id"] }
+		if m.Status == messages.MemberLeft && isServerWithID(m) && slices.ContainsFunc(peers, votes) {
 			names = append(names, m.Name)
 		}
 	}
