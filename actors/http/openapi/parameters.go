@@ -86,7 +86,7 @@ func queryParameters() map[string]parameter { //nolint:funlen // a table
 		"passing":              flag("Selects instances whose checks all pass."),
 		"not-critical":         flag("Selects instances without a critical check, as DNS does."),
 		"health":               flag("Adds `Listed` and the `Failing` instances to each service, and omits imported services."),
-		"brief":                flag("Omits each service's counts of checks, its mesh details and its empty fields."),
+		"brief":                flag("Omits each service's datacenter, counts of checks and mesh details."),
 		"timing":               flag("Adds `DetectionTime`: how many nanoseconds a check can keep passing after its target has failed, and `PassedAgo`: the age of its latest result in nanoseconds, if that passed."),
 		"merge-central-config": flag("Merges `proxy-defaults` and `service-defaults` into each proxy's configuration."),
 		"segment":              text("Selects one network segment."),

@@ -201,7 +201,8 @@ const healthUnknown = "unknown"
 
 // word returns a service's health. If it was requested by name, any hidden result is one of its instances or proxies.
 func (h healthReport) word(s servicehealth.Service) string {
-	if h.filtered && !h.complete[s.Name] && s.Status() == wire.HealthPassing {
+	hidden := h.named && h.empty() && h.partial()
+	if hidden || h.filtered && !h.complete[s.Name] && s.Status() == wire.HealthPassing {
 		return healthUnknown
 	}
 	return s.Word()

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/actor-consul/consul/actors/lib/rules/servicehealth"
 	"github.com/actor-consul/consul/cmd/consul/cli/clitest"
 )
 
@@ -49,6 +50,15 @@ func TestHealthOfService(t *testing.T) {
 		})
 		if exit != tt.exit || !strings.Contains(stdout+stderr, tt.want) {
 			t.Errorf("%s exits with %d, want %d and %q:\n%s%s", tt.args, exit, tt.exit, tt.want, stdout, stderr)
+		}
+	}
+}
+
+func TestHiddenServiceIsUnknownInJSON(t *testing.T) {
+	for want, report := range map[string]healthReport{"down": {}, "unknown": {filtered: true}} {
+		report.named, report.services = true, []servicehealth.Service{servicehealth.NewService("web", nil)}
+		if got := report.json().Services[0].Health; got != want {
+			t.Errorf("without a visible instance, and filtered is %t: %s, want %s", report.filtered, got, want)
 		}
 	}
 }
