@@ -478,7 +478,7 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 		}
 		return r.callUntilReplaced(r.beginCall(ctx, r.args, ""), r.cfg.Datacenter, leader, func() time.Duration { return r.deposed(leader) })
 	}
-	if r.forAgent && r.leftWithoutLeader() {
+	if r.forAgent && (r.leftWithoutLeader() || r.stopsWithoutLeader()) {
 		return errLeft
 	}
 	if servers := r.staleReadServers(); len(servers) > 0 {

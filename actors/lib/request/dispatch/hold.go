@@ -102,13 +102,20 @@ func (inv *Invoker) awaitElection(ctx context.Context) (elected bool) {
 // errLeft sends another agent to the next server; see errStarting.
 var errLeft = fmt.Errorf("%w: %w", messages.ErrNoLeader, messages.ErrLeaving)
 
-// leftIfDrained replaces the error of a blocking query that this server has canceled because it is stopping. The other agent might
-// take the original error for a final one.
+// leftIfDrained replaces the errors that this server's stop causes: it has canceled a blocking query, or an actor has already stopped.
+// The other agent might take them for final ones.
 func (r *invocation) leftIfDrained(ctx context.Context, err error) error {
-	if err != nil && r.blocks() && errors.Is(context.Cause(ctx), messages.ErrLeaving) {
+	canceled := err != nil && r.blocks() && errors.Is(context.Cause(ctx), messages.ErrLeaving)
+	if canceled || errors.Is(err, messages.ErrUnavailable) && r.cfg.Status.Load().CurrentProgress().Stopping {
 		return errLeft
 	}
 	return err
+}
+
+// stopsWithoutLeader reports whether a held request would probably outlast the drain. Its sender would then not learn that it had no effect.
+func (inv *Invoker) stopsWithoutLeader() bool {
+	s := inv.cfg.Status.Load()
+	return s != nil && s.LeaderAddr == "" && s.CurrentProgress().Stopping
 }
 
 // leftWithoutLeader reports whether holding a request is pointless: this server is leaving, and no leader will contact it again.

@@ -207,6 +207,36 @@ func TestStoppingServerSendsQueryElsewhere(t *testing.T) {
 	}
 }
 
+// TestStoppingServerRejectsWhatItCannotFinish has a server whose raft actor has stopped, which it does before the RPC listener.
+func TestStoppingServerRejectsWhatItCannotFinish(t *testing.T) {
+	for name, tt := range map[string]struct {
+		status          messages.RaftStatus
+		stopping, write bool
+		want            error
+	}{
+		"read without a leader":  {stopping: true, want: messages.ErrLeaving},
+		"write without a leader": {stopping: true, write: true, want: messages.ErrLeaving},
+		"read at the leader":     {status: messages.RaftStatus{State: messages.Leader, LeaderAddr: "self"}, stopping: true, want: messages.ErrLeaving},
+		"read, not stopping":     {want: messages.ErrUnavailable},
+		"write, not stopping":    {write: true, want: messages.ErrNoLeader},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCallingAgent(false)
+			tt.status.Progress = func() messages.RaftProgress { return messages.RaftProgress{Stopping: tt.stopping} }
+			c.status.Publish(&tt.status)
+			var err error
+			if tt.write {
+				err = c.inv.As(anonymous).InvokeForAgent(t.Context(), &endpoint.KVApply, &wire.KVSRequest{}, new(bool))
+			} else {
+				err = c.inv.As(anonymous).InvokeForAgent(t.Context(), &endpoint.KVGet, &wire.KeyRequest{Key: "k"}, new(wire.IndexedDirEntries))
+			}
+			if !errors.Is(err, tt.want) || errors.Is(err, messages.ErrLeaving) != tt.stopping {
+				t.Errorf("%s: %v, want %v", name, err, tt.want)
+			}
+		})
+	}
+}
+
 // TestForwardedTransferOutlastsItsLeader has a deposed leader that needs 20 s to respond.
 func TestForwardedTransferOutlastsItsLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
