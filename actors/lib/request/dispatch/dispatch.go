@@ -453,6 +453,9 @@ func (r *invocation) serve(ctx context.Context) error {
 		if r.forAgent && Transient(err) && r.outsidePeerSet() {
 			rejected, err = r.rejectAsNoPeer(), nil
 		}
+		if r.forAgent && Transient(err) && r.stopsWithoutLeader() {
+			rejected, err = errLeft, nil
+		}
 		if r.forAgent && errors.Is(err, ErrNoMemory) { // only the first agent retries, or the tries would multiply
 			rejected, err = err, nil
 		}
@@ -478,7 +481,7 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 		}
 		return r.callUntilReplaced(r.beginCall(ctx, r.args, ""), r.cfg.Datacenter, leader, func() time.Duration { return r.deposed(leader) })
 	}
-	if r.forAgent && (r.leftWithoutLeader() || r.stopsWithoutLeader()) {
+	if r.forAgent && r.leftWithoutLeader() {
 		return errLeft
 	}
 	if servers := r.staleReadServers(); len(servers) > 0 {

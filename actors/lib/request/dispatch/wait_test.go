@@ -237,6 +237,20 @@ func TestStoppingServerRejectsWhatItCannotFinish(t *testing.T) {
 	}
 }
 
+// TestStoppingServerServesStaleReads has an outage's last server, whose leave can take many seconds.
+func TestStoppingServerServesStaleReads(t *testing.T) {
+	s := newServer(t)
+	entry, _ := wire.Encode(wire.KVSRequestType, &wire.KVSRequest{Op: wire.KVSet, DirEnt: wire.DirEntry{Key: "k"}})
+	s.apply(entry)
+	s.status.Publish(&messages.RaftStatus{State: messages.Candidate, Progress: func() messages.RaftProgress { return messages.RaftProgress{Stopping: true} }})
+	args := &wire.KeyRequest{Key: "k"}
+	args.AllowStale = true
+	var reply wire.IndexedDirEntries
+	if err := s.inv.As(anonymous).InvokeForAgent(t.Context(), &endpoint.KVGet, args, &reply); err != nil || len(reply.Entries) != 1 {
+		t.Errorf("got %v, %v", reply.Entries, err)
+	}
+}
+
 // TestForwardedTransferOutlastsItsLeader has a deposed leader that needs 20 s to respond.
 func TestForwardedTransferOutlastsItsLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
