@@ -53,6 +53,7 @@ type api struct {
 	prometheus        *promtraffic.Client
 
 	services               render.Cache[shownService]
+	checks                 render.Cache[shownCheck]
 	lanMembers, wanMembers render.Cache[member]
 	events                 render.Cache[messages.UserEvent]
 

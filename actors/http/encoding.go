@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/actor-consul/consul/actors/lib/request/memory"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -39,13 +40,13 @@ func (e *encoding) needsGzip(r *request) bool {
 
 // newEncoding encodes the answer of show. It leaves out what is different for each request, such
 // as the headers of a read.
-func newEncoding(ctx context.Context, r *request, show func() (*answer, error)) *encoding {
+func newEncoding(ctx context.Context, r *request, marshal marshaler, show func() (*answer, error)) *encoding {
 	ans, err := show()
 	if err != nil {
 		return &encoding{err: err}
 	}
 	e := &encoding{status: ans.status, header: ans.header}
-	e.body, e.contentType, e.err = ans.encode(ctx, r.flag("pretty"))
+	e.body, e.contentType, e.err = ans.encode(ctx, marshal, r.flag("pretty"))
 	return e
 }
 
@@ -53,7 +54,7 @@ func newEncoding(ctx context.Context, r *request, show func() (*answer, error)) 
 func newSharedEncoding(r *request, show func() (*answer, error)) *encoding {
 	account := r.openAccount()
 	defer account.Close()
-	return newEncoding(memory.With(context.WithoutCancel(r.Context()), &account), r, show)
+	return newEncoding(memory.With(context.WithoutCancel(r.Context()), &account), r, render.JSON, show)
 }
 
 // size estimates the memory that the encoding uses. The compressed body is about an eighth of
@@ -67,7 +68,8 @@ func (e *encoding) size() int {
 
 // encodeOwn encodes an answer for this request alone. Encoding a small KV entry costs less than a second turn of the scheduler.
 func (r *request) encodeOwn(ans *answer) *encoding {
-	encode := func() *encoding { return newEncoding(r.Context(), r, func() (*answer, error) { return ans, nil }) }
+	show := func() (*answer, error) { return ans, nil }
+	encode := func() *encoding { return newEncoding(r.Context(), r, render.PooledJSON, show) }
 	if entries, ok := ans.json.(wire.DirEntries); ok && len(entries) == 1 && memory.SizeOf(ans.json) < minCompressSize && r.share.HadTurn() {
 		return encode()
 	}

@@ -6,17 +6,19 @@ import (
 	"encoding/json"
 
 	"github.com/actor-consul/consul/actors/lib/request/memory"
-	"github.com/actor-consul/consul/actors/lib/request/render"
 )
 
-// encodedJSON is a list that a server has already encoded.
+// encodedJSON is a body that is already encoded, usually by a server.
 type encodedJSON []byte
 
+// marshaler is render.JSON or render.PooledJSON.
+type marshaler func(context.Context, any) ([]byte, error)
+
 // encodeJSON encodes an answer. A large one takes its memory from the Account of ctx, and ends with ctx.
-func encodeJSON(ctx context.Context, v any, pretty bool) (_ []byte, err error) {
+func encodeJSON(ctx context.Context, marshal marshaler, v any, pretty bool) (_ []byte, err error) {
 	body, encoded := v.(encodedJSON)
 	if !encoded {
-		body, err = render.JSON(ctx, v)
+		body, err = marshal(ctx, v)
 	}
 	if pretty && err == nil {
 		body, err = indent(ctx, body)

@@ -38,26 +38,46 @@ func agentChecks(r *request) (*answer, error) {
 		return nil, err
 	}
 	var lastPasses map[string]time.Time
-	if r.flag("timing") {
+	timing := r.flag("timing")
+	if timing {
 		if lastPasses, err = ask.Do(r.Context(), r.api.cfg.Health, &messages.GetLastPasses{}); err != nil {
 			return nil, err
 		}
 	}
-	shown := map[string]*servicehealth.TimedCheck{}
 	view := r.local()
+	shown := &render.Joined[shownCheck]{Brackets: "{}", Total: view.Checks.Len(), Cache: &r.api.checks}
 	for id, c := range view.Checks.All() {
 		right := acl.NodeRead(r.api.cfg.Facts.NodeName)
 		if c.ServiceID != "" {
 			right = acl.ServiceRead(c.ServiceName)
 		}
-		if visible.shows(right) && filter.Match(c) {
-			shown[id] = &servicehealth.TimedCheck{HealthCheck: *withRefusal(view, render.Check(c))}
-			if r.flag("timing") {
-				shown[id].DetectionTime, shown[id].PassedAgo = servicehealth.Timing(view, id, lastPasses, time.Now())
-			}
+		if !visible.shows(right) || !filter.Match(c) {
+			continue
 		}
+		from := checkSource{check: c, refusal: view.NotInCatalog(c)}
+		if timing {
+			from.detection, from.passedAgo = servicehealth.Timing(view, id, lastPasses, time.Now())
+		}
+		item, _ := shown.Get(id, func(cached shownCheck) bool { return cached.from == from }, func() (shownCheck, error) {
+			timed := servicehealth.TimedCheck{HealthCheck: *withRefusal(view, render.Check(c)), DetectionTime: from.detection, PassedAgo: from.passedAgo}
+			return shownCheck{timed, from}, nil
+		})
+		shown.Items = append(shown.Items, item)
 	}
 	return jsonAnswer(shown), filter.Err()
+}
+
+// shownCheck is a check in the list.
+type shownCheck struct {
+	servicehealth.TimedCheck
+	from checkSource
+}
+
+// checkSource is everything that determines a shownCheck.
+type checkSource struct {
+	check                *wire.HealthCheck // immutable
+	refusal              string
+	detection, passedAgo time.Duration
 }
 
 // withRefusal returns a check whose output begins with the reason if the ACLs keep it out of the catalog.

@@ -1,7 +1,10 @@
 package http
 
 import (
+	"encoding/json"
+	"math/rand/v2"
 	"net/http"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -9,6 +12,7 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/actorkit/actortest"
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/acl"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/ordered/orderedtest"
@@ -86,5 +90,31 @@ func TestTTLUpdateIsReportedWhileItWaits(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// TestListedChecksAreCurrent changes checks at random, and compares each response with the plain encoding of all checks.
+func TestListedChecksAreCurrent(t *testing.T) {
+	s, random := newTestAgent(t), rand.New(rand.NewPCG(1, 2))
+	a, checks := s.api(t), map[string]*wire.HealthCheck{}
+	for range 300 {
+		id, refused := strconv.Itoa(random.IntN(12)), map[string]string{}
+		switch random.IntN(4) {
+		case 0:
+			delete(checks, id)
+		case 1:
+			refused[id] = "denied"
+		default:
+			checks[id] = &wire.HealthCheck{CheckID: id, Output: strconv.Itoa(random.IntN(3))}
+		}
+		s.local.view.Publish(&messages.LocalView{Checks: orderedtest.Of(checks), RefusedChecks: refused})
+		want := map[string]*wire.HealthCheck{}
+		for id, c := range checks {
+			want[id] = withRefusal(s.local.view.Load(), render.Check(c))
+		}
+		text, _ := json.Marshal(want)
+		if got := call(a, http.MethodGet, "/v1/agent/checks", "").Body.String(); got != string(text) {
+			t.Fatalf("got  %s\nwant %s", got, text)
+		}
 	}
 }

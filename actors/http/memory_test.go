@@ -4,10 +4,13 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/actor-consul/consul/actors/lib/request/memory"
+	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/cmd/consul/e2e/agenttest/tier"
 	"github.com/actor-consul/consul/messages/wire"
 )
@@ -56,9 +59,31 @@ func TestLargeListsAreTheSame(t *testing.T) {
 		wire.HealthChecks{{Output: long}, nil},
 		[]string{long, "a"}, map[string]string{"a": long},
 	} {
-		got, err := encodeJSON(t.Context(), v, false)
+		got, err := encodeJSON(t.Context(), render.PooledJSON, v, false)
 		if want, _ := json.Marshal(v); err != nil || string(got) != string(want) {
 			t.Errorf("%T: %d bytes, want %d, %v", v, len(got), len(want), err)
 		}
 	}
+}
+
+// TestRecycledBuffersKeepResponsesApart reads large values concurrently, as JSON from pooled buffers and raw from the state.
+func TestRecycledBuffersKeepResponsesApart(t *testing.T) {
+	a := newTestAgent(t).api(t)
+	var readers sync.WaitGroup
+	for i, letter := range []string{"a", "b", "c", "d"} {
+		path, value := "/v1/kv/"+letter, strings.Repeat(letter, 200_000+i)
+		call(a, "PUT", path, value)
+		readers.Go(func() {
+			for _, query := range slices.Repeat([]string{"", "?pretty", "?recurse"}, 5) {
+				var got []struct{ Value []byte }
+				if err := json.Unmarshal(call(a, "GET", path+query, "").Body.Bytes(), &got); err != nil || len(got) != 1 || string(got[0].Value) != value {
+					t.Errorf("%s: another value, or %v", path+query, err)
+				}
+				if call(a, "GET", path+"?raw", "").Body.String() != value {
+					t.Errorf("%s: the stored value has changed", path)
+				}
+			}
+		})
+	}
+	readers.Wait()
 }

@@ -98,8 +98,18 @@ func (a *api) respond(w *writer, r *request, ans *answer) {
 	body := compress(h, r.Request, e)
 	transport.LimitSendBuffer(r.Request, len(body))
 	a.writeBody(w, cmp.Or(e.status, http.StatusOK), body)
-	if ans.meta != nil && r.ProtoMajor == 1 { // after a stream reset, HTTP/2 may still be reading the body
+	if r.ProtoMajor == 1 { // after a stream reset, HTTP/2 may still be reading the body
+		ans.recycle(e)
+	}
+}
+
+// recycle returns the buffers that only this answer has used, after its encoding has been sent.
+func (ans *answer) recycle(sent *encoding) {
+	if ans.meta != nil {
 		memory.Recycle(ans.meta.Trailer) // a reply with a trailer is neither shared nor cached
+	}
+	if _, given := ans.json.(encodedJSON); ans.json != nil && !given {
+		memory.Recycle(sent.body)
 	}
 }
 
@@ -143,10 +153,10 @@ const maxPart = 64 << 10
 
 // encode returns the body of an answer and its content type. The type is empty if there is no
 // body.
-func (ans *answer) encode(ctx context.Context, pretty bool) (body []byte, contentType string, err error) {
+func (ans *answer) encode(ctx context.Context, marshal marshaler, pretty bool) (body []byte, contentType string, err error) {
 	switch {
 	case ans.json != nil:
-		body, err = encodeJSON(ctx, ans.json, pretty)
+		body, err = encodeJSON(ctx, marshal, ans.json, pretty)
 		return body, typeJSON, err
 	case ans.raw != nil:
 		return ans.raw.bytes, ans.raw.contentType, nil

@@ -1,8 +1,10 @@
 package http
 
 import (
+	"bytes"
 	"encoding/json"
 	"runtime"
+	"slices"
 	"strconv"
 
 	"github.com/hashicorp/serf/coordinate"
@@ -76,12 +78,6 @@ func agentSelf(r *request) (*answer, error) {
 		Meta:  settings.NodeMeta,
 		XDS:   proxyPortsOf(f),
 	}
-	if settings.DebugConfig != nil {
-		var err error
-		if s.DebugConfig, err = settings.DebugConfig(); err != nil {
-			return nil, err
-		}
-	}
 	if view := load(cfg.LANView); view != nil {
 		if m, ok := view.Member(view.Local); ok {
 			shown := memberOf(m)
@@ -91,7 +87,28 @@ func agentSelf(r *request) (*answer, error) {
 			}
 		}
 	}
-	return jsonAnswer(s), nil
+	if settings.DebugConfig == nil {
+		return jsonAnswer(s), nil
+	}
+	debugConfig, err := settings.DebugConfig()
+	if err != nil {
+		return nil, err
+	}
+	return s.answerWith(r, debugConfig)
+}
+
+// answerWith inserts the encoded configuration, which has all service definitions. As a field, it would be validated for each request.
+func (s *self) answerWith(r *request, debugConfig []byte) (*answer, error) {
+	const field = `"DebugConfig":`
+	rest, err := json.Marshal(s)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.memory.Take(r.Context(), int64(len(rest)+len(debugConfig))); err != nil {
+		return nil, err
+	}
+	before, after, _ := bytes.Cut(rest, []byte(field+"null"))
+	return jsonAnswer(encodedJSON(slices.Concat(before, []byte(field), debugConfig, after))), nil
 }
 
 // stats returns the values that `consul info` prints, grouped by the part of the agent.

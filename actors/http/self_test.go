@@ -1,6 +1,8 @@
 package http
 
 import (
+	"bytes"
+	"encoding/json"
 	"testing"
 
 	"github.com/actor-consul/consul/actors/lib/mesh"
@@ -24,5 +26,20 @@ func TestProxyPorts(t *testing.T) {
 	}
 	if p := proxyPortsOf(&Facts{GRPCPort: -1, GRPCTLSPort: -1}); p != nil {
 		t.Errorf("an agent without gRPC shows %+v", p)
+	}
+}
+
+func TestSelfHasDebugConfigInItsPlace(t *testing.T) {
+	s := newTestAgent(t)
+	s.cfg.Facts.NodeName = `"DebugConfig":null`
+	body := call(s.api(t), "GET", "/v1/agent/self", "").Body.Bytes()
+	var decoded self
+	if err := json.Unmarshal(body, &decoded); err != nil {
+		t.Fatalf("%v: %s", err, body)
+	}
+	want, _ := s.cfg.Settings.DebugConfig()
+	again, _ := json.Marshal(decoded)
+	if !bytes.Equal(decoded.DebugConfig, want) || decoded.Config.NodeName != s.cfg.Facts.NodeName || !bytes.Equal(again, body) {
+		t.Errorf("got  %s\nwant %s", body, again)
 	}
 }

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -11,7 +12,7 @@ import (
 	"github.com/actor-consul/consul/actors/lib/request/memory"
 )
 
-// maxBuffered is the size up to which package json encodes a value into its own pooled buffer, and copies the result.
+// maxBuffered is the size up to which a value is encoded in one piece.
 const maxBuffered = 1 << 20
 
 // maxCached is the estimated size of the largest item that a Cache keeps.
@@ -24,7 +25,12 @@ type joined interface {
 
 // JSON is json.Marshal within the memory budget. Before it encodes a large value, it takes the memory from the Account of ctx. It stops
 // when ctx is canceled.
-func JSON(ctx context.Context, v any) ([]byte, error) {
+func JSON(ctx context.Context, v any) ([]byte, error) { return encode(ctx, v, false) }
+
+// PooledJSON is JSON for a result that the caller passes to memory.Recycle, and so does not keep.
+func PooledJSON(ctx context.Context, v any) ([]byte, error) { return encode(ctx, v, true) }
+
+func encode(ctx context.Context, v any, pooled bool) ([]byte, error) {
 	if list, ok := v.(joined); ok {
 		return list.encode(ctx)
 	}
@@ -33,7 +39,12 @@ func JSON(ctx context.Context, v any) ([]byte, error) {
 		return nil, err
 	}
 	if size <= maxBuffered {
-		return json.Marshal(v)
+		if !pooled || size <= memory.Free {
+			return json.Marshal(v)
+		}
+		out := bytes.NewBuffer(memory.Buffer(int(size + size/3))[:0]) // package json grows a buffer that is four fifths full
+		err := jsonv2.MarshalWrite(out, v, json.DefaultOptionsV1())
+		return out.Bytes(), err
 	}
 	out := &output{ctx: ctx, bytes: make([]byte, 0, size+size/16)}
 	err := jsonv2.MarshalWrite(out, v, json.DefaultOptionsV1())
