@@ -7,7 +7,6 @@ import (
 
 	"github.com/actor-consul/consul/actors/lib/request/dispatch"
 	"github.com/actor-consul/consul/actors/lib/request/endpoint"
-	"github.com/actor-consul/consul/actors/lib/request/render"
 	"github.com/actor-consul/consul/actors/lib/rules/definition"
 	"github.com/actor-consul/consul/messages"
 	"github.com/actor-consul/consul/messages/wire"
@@ -40,24 +39,19 @@ var (
 			if reply.NodeServices == nil {
 				return jsonAnswer(reply.NodeServices), nil // null for an unknown node, as in Consul
 			}
-			services := make(map[string]*wire.NodeService, len(reply.NodeServices.Services))
-			for id, s := range reply.NodeServices.Services {
-				services[id] = render.Service(s)
-			}
-			return jsonAnswer(&wire.NodeServices{Node: reply.NodeServices.Node, Services: services}), nil
+			return listAnswer(reply, wire.HealthFilterNone), nil
 		},
-	}.handle
+	}.list()
 
 	catalogNodeServices = query[wire.NodeSpecificRequest, wire.IndexedNodeServiceList]{
 		read: endpoint.NodeServiceList, args: nodeArgs, cacheable: true, encodingName: encodedAs("node services"),
 		show: func(_ *request, reply *wire.IndexedNodeServiceList) (*answer, error) {
-			list := reply.NodeServices
-			if list.Node != nil {
-				list.Services = render.MapItems(list.Services, render.Service)
+			if reply.NodeServices.Node == nil {
+				return jsonAnswer(&reply.NodeServices), nil
 			}
-			return jsonAnswer(&list), nil
+			return listAnswer(reply, wire.HealthFilterNone), nil
 		},
-	}.handle
+	}.list()
 
 	register = command[wire.RegisterRequest, struct{}]{
 		write: endpoint.Register, show: answerTrue[wire.RegisterRequest, struct{}],

@@ -24,9 +24,9 @@ var (
 				kind, name, _ := strings.Cut(r.pathSuffix, "/")
 				return &answer{status: http.StatusNotFound, text: fmt.Sprintf("Config entry not found for %q / %q", kind, name)}, nil
 			}
-			return jsonAnswer(configentry.Render(reply.Entry)), nil
+			return listAnswer(reply, wire.HealthFilterNone), nil
 		},
-	}.handle
+	}.list()
 
 	configList = query[wire.ConfigEntryQuery, wire.IndexedConfigEntries]{
 		plainErrors: true, noConsistencyHeader: true, read: endpoint.ConfigEntryList, args: configEntryArgs,

@@ -44,7 +44,7 @@ var (
 			shown.Services = orEmpty(shown.Services)
 			return jsonAnswer(&shown), nil
 		},
-	}.handle
+	}.list()
 
 	// uiGatewayServices summarizes a gateway's services, including those without instances.
 	uiGatewayServices = query[wire.ServiceSpecificRequest, wire.IndexedServiceDump]{

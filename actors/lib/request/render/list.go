@@ -12,8 +12,8 @@ import (
 	"github.com/actor-consul/consul/messages/wire"
 )
 
-// List returns the list in a reply, as the HTTP API shows it. health selects among service instances. The result is nil if the list is
-// empty, or the reply is of another type. List does not modify the reply.
+// List returns the list in a reply as the HTTP API shows it, or the object for a few other replies. health selects among service
+// instances. The result is nil if the reply is empty, or of another type. List does not modify the reply.
 func List(reply wire.Reply, health wire.HealthFilterType) any {
 	switch r := reply.(type) {
 	case *wire.IndexedNodes:
@@ -54,6 +54,33 @@ func List(reply wire.Reply, health wire.HealthFilterType) any {
 		return nonEmpty(r.Roles)
 	case *wire.ACLBindingRuleListResponse:
 		return nonEmpty(r.BindingRules)
+	}
+	return object(reply)
+}
+
+func object(reply wire.Reply) any {
+	switch r := reply.(type) {
+	case *wire.IndexedNodeServices:
+		if r.NodeServices != nil {
+			services := make(map[string]*wire.NodeService, len(r.NodeServices.Services))
+			for id, s := range r.NodeServices.Services {
+				services[id] = Service(s)
+			}
+			return &wire.NodeServices{Node: r.NodeServices.Node, Services: services}
+		}
+	case *wire.IndexedNodeServiceList:
+		if list := r.NodeServices; list.Node != nil {
+			list.Services = MapItems(list.Services, Service)
+			return &list
+		}
+	case *wire.IndexedMeshMap:
+		if r.MeshMap != nil && len(r.MeshMap.Services) > 0 {
+			return r.MeshMap
+		}
+	case *wire.ConfigEntryResponse:
+		if r.Entry != nil {
+			return configentry.Render(r.Entry)
+		}
 	}
 	return nil
 }
