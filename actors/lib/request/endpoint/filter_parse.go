@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/hashicorp/go-bexpr/grammar"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/actor-consul/consul/messages/lazyregexp"
 )
@@ -164,13 +165,35 @@ func (p *parser) compare() (grammar.Expression, bool) {
 	if value >= 0 && strings.HasPrefix(text[value:], `"/`) {
 		text = text[:value] + `"\x2f` + text[value+2:] // or go-bexpr takes it for a JSON pointer, and drops the slash
 	}
-	e, err := grammar.Parse("", []byte(text), grammar.MaxExpressions(maxFilterSteps))
-	match, ok := e.(*grammar.MatchExpression)
-	if err != nil || !ok {
+	match := parseComparison(text)
+	if match == nil {
 		return nil, false
 	}
 	p.at += found[1]
 	return match, true
+}
+
+// The limits of parsedComparisons: its entries, and the length of an entry's text in bytes.
+const maxParsed, maxParsedLength = 1024, 256
+
+// parsedComparisons holds the latest results of parseComparison. Clients repeat their filters, and go-bexpr's grammar takes a third of
+// the server's time for a small read.
+var parsedComparisons, _ = lru.New[string, *grammar.MatchExpression](maxParsed) // fails only for a size below 1
+
+// parseComparison returns nil if the text is not a comparison. The result is shared, and must not be modified.
+func parseComparison(text string) *grammar.MatchExpression {
+	if match, ok := parsedComparisons.Get(text); ok {
+		return match
+	}
+	e, err := grammar.Parse("", []byte(text), grammar.MaxExpressions(maxFilterSteps))
+	match, ok := e.(*grammar.MatchExpression)
+	if err != nil || !ok {
+		return nil
+	}
+	if len(text) <= maxParsedLength {
+		parsedComparisons.Add(strings.Clone(text), match) // text is a part of a longer expression
+	}
+	return match
 }
 
 // noComparison returns go-bexpr's error for the unparsed input.

@@ -52,3 +52,13 @@ func TestParserAgreesWithLibrary(t *testing.T) {
 		t.Errorf("only %d expressions were valid", valid)
 	}
 }
+
+func TestParsedComparisonsAreSharedAndBounded(t *testing.T) {
+	if first := parseComparison("a == 1"); first == nil || parseComparison("a == 1") != first || parseComparison("a == 2") == first {
+		t.Errorf("a comparison is parsed again, or mistaken for another: %+v", first)
+	}
+	long := "a == " + strings.Repeat("x", maxParsedLength)
+	if parseComparison(long) == nil || parseComparison("a ==") != nil || parsedComparisons.Contains(long) || parsedComparisons.Contains("a ==") {
+		t.Error("a long or invalid comparison has the wrong result, or is kept")
+	}
+}
