@@ -40,6 +40,8 @@ type GetLeaf struct {
 
 	RootID    string // the active root certificate
 	RootIndex uint64 // the index at which it was read
+	// TrustDomain spares the issuer a read of the roots. Optional, and only without Seen, because it can change during a wait.
+	TrustDomain string
 
 	// Seen is the index of the certificate that the requester has. The answer waits for another
 	// certificate until Wait ends. 0: the answer does not wait.

@@ -133,10 +133,14 @@ var agentConnectLeaf = requireConnect(func(r *request) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	leaf, err := ask.Do(r.Context(), r.api.cfg.Certs, &messages.GetLeaf{
+	request := &messages.GetLeaf{
 		Service: r.pathSuffix, Datacenter: args.Datacenter, Token: secret.Text(r.secret()),
 		RootID: roots.Reply.ActiveRootID, RootIndex: roots.Meta.Index, Seen: seen, Wait: wait,
-	})
+	}
+	if seen == 0 {
+		request.TrustDomain = roots.Reply.TrustDomain
+	}
+	leaf, err := ask.Do(r.Context(), r.api.cfg.Certs, request)
 	if err == nil && seen > 0 { // the client may have lost the right meanwhile
 		err = r.mayThere(acl.ServiceWrite(r.pathSuffix))
 	}

@@ -277,7 +277,7 @@ func FollowRoots(ctx context.Context, f *watch.Manager, datacenter string, deliv
 
 // IssueLeaf generates a private key for a request, and asks the leader to sign its certificate.
 func IssueLeaf(ctx context.Context, a dispatch.Access, r *messages.GetLeaf) (*wire.IssuedCert, error) {
-	return issue(ctx, a, r.Datacenter, func(trustDomain string) (keyPEM, csrPEM string, err error) {
+	return issue(ctx, a, r.Datacenter, r.TrustDomain, func(trustDomain string) (keyPEM, csrPEM string, err error) {
 		if r.MeshGateway {
 			return connectca.RequestForGateway(trustDomain, r.Datacenter)
 		}
@@ -287,17 +287,21 @@ func IssueLeaf(ctx context.Context, a dispatch.Access, r *messages.GetLeaf) (*wi
 
 // IssueServer generates a private key, and asks the leader to sign the certificate that servers present to cluster peers.
 func IssueServer(ctx context.Context, a dispatch.Access, datacenter string) (*wire.IssuedCert, error) {
-	return issue(ctx, a, datacenter, func(trustDomain string) (keyPEM, csrPEM string, err error) {
+	return issue(ctx, a, datacenter, "", func(trustDomain string) (keyPEM, csrPEM string, err error) {
 		return connectca.RequestForServer(trustDomain, datacenter)
 	})
 }
 
-func issue(ctx context.Context, a dispatch.Access, datacenter string, request func(trustDomain string) (keyPEM, csrPEM string, err error)) (*wire.IssuedCert, error) {
-	var roots wire.IndexedCARoots
-	if err := dispatch.Read(ctx, a, endpoint.ConnectCARoots, &wire.DCSpecificRequest{Datacenter: datacenter}, &roots); err != nil {
-		return nil, err
+// issue reads the trust domain if it is empty.
+func issue(ctx context.Context, a dispatch.Access, datacenter, trustDomain string, request func(trustDomain string) (keyPEM, csrPEM string, err error)) (*wire.IssuedCert, error) {
+	if trustDomain == "" {
+		var roots wire.IndexedCARoots
+		if err := dispatch.Read(ctx, a, endpoint.ConnectCARoots, &wire.DCSpecificRequest{Datacenter: datacenter}, &roots); err != nil {
+			return nil, err
+		}
+		trustDomain = roots.TrustDomain
 	}
-	key, csr, err := request(roots.TrustDomain)
+	key, csr, err := request(trustDomain)
 	if err != nil {
 		return nil, err
 	}
