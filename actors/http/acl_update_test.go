@@ -6,6 +6,12 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"github.com/actor-consul/consul/actors/lib/request/dispatch"
+	"github.com/actor-consul/consul/actors/lib/request/endpoint"
+	"github.com/actor-consul/consul/actors/lib/rules/acl"
+	"github.com/actor-consul/consul/messages"
+	"github.com/actor-consul/consul/messages/wire"
 )
 
 func TestACLUpdateErasesOnlyWhatItNames(t *testing.T) {
@@ -34,8 +40,15 @@ func TestACLUpdateErasesOnlyWhatItNames(t *testing.T) {
 		"a field in snake case":      {"auth-method", method, `{"max_token_ttl": "1h", ` + config + `}`, ""},
 		"an explicit empty selector": {"binding-rule", rule, `{"Selector": "", "BindType": "service", "BindName": "db"}`, ""},
 	} {
-		t.Run(name, func(t *testing.T) {
-			a := newTestAgent(t).withACLs(t)
+		test := func(t *testing.T, leaderChecks bool) {
+			s := newTestAgent(t)
+			if leaderChecks {
+				s.knowOwnVersion()
+			}
+			a := s.withACLs(t)
+			if got := s.cfg.Invoker.As(acl.Token("")).LeaderChecksOmitted(&wire.ACLPolicySetRequest{Datacenter: "dc1"}); got != leaderChecks {
+				t.Fatalf("the leader checks: %t", got)
+			}
 			call(a, http.MethodPut, "/v1/acl/auth-method", `{"Name": "m", "Type": "jwt", `+config+`}`)
 			created := call(a, http.MethodPut, "/v1/acl/"+tt.kind, tt.stored)
 			var object struct{ ID, AccessorID, Name string }
@@ -54,6 +67,18 @@ func TestACLUpdateErasesOnlyWhatItNames(t *testing.T) {
 			if !strings.HasPrefix(got, want) {
 				t.Errorf("the response is %s, want %s", got, want)
 			}
-		})
+		}
+		t.Run(name+", checked by the agent", func(t *testing.T) { test(t, false) })
+		t.Run(name+", checked by the leader", func(t *testing.T) { test(t, true) })
 	}
+}
+
+// knowOwnVersion gives the agent an Invoker that sees it as the only server, and as one of this release.
+func (s *testAgent) knowOwnVersion() {
+	pool := s.lan.Load()
+	pool.Members[0].Tags[messages.VersionTag] = "0.10.0"
+	s.cfg.Invoker = dispatch.New(dispatch.Config{
+		Datacenter: "dc1", View: s.fsm.View, Status: &s.status, Raft: s.cfg.Raft, LAN: &s.lan,
+		ACL: endpoint.ACLSettings{Enabled: true, DefaultPolicy: "deny", DownPolicy: "extend-cache", NodeName: nodeName},
+	})
 }

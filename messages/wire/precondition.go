@@ -1,16 +1,25 @@
 package wire
 
-// Precondition holds the index of a check-and-set. Only the methods whose names end in CAS read it: a server that would ignore the
-// index lacks those methods, and rejects the request.
+// Precondition holds what an ACL write expects of the stored object.
 type Precondition struct {
-	CAS uint64 `codec:",omitempty"` // the expected ModifyIndex; 0: the object must not exist
+	// CAS is the expected ModifyIndex; 0: the object must not exist. Only the methods whose names end in CAS read it: a server that
+	// would ignore the index lacks those methods, and rejects the request.
+	CAS uint64 `codec:",omitempty"`
+	// Omitted names the fields that the client has not sent, and that must therefore be empty. Consul's servers and 0.9.0 ignore it.
+	Omitted []string `codec:",omitempty"`
 }
 
 // Expected returns the address of the index.
 func (p *Precondition) Expected() *uint64 { return &p.CAS }
 
+// OmittedFields returns the address of Omitted.
+func (p *Precondition) OmittedFields() *[]string { return &p.Omitted }
+
 // Conditional is a request that embeds Precondition.
-type Conditional interface{ Expected() *uint64 }
+type Conditional interface {
+	Expected() *uint64
+	OmittedFields() *[]string
+}
 
 // Modified returns ModifyIndex, for code that handles several types of objects.
 func (r *RaftIndex) Modified() uint64 { return r.ModifyIndex }

@@ -28,6 +28,26 @@ func (a Access) AdmitForwarded(args wire.Request) error {
 	return endpoint.AdmitForwarded(args, a.Rights, func(since endpoint.ConsulRelease) string { return olderServerIn(pool.Load(), dc, since) })
 }
 
+// omittedSince is the first release whose servers check wire.Precondition.Omitted.
+var omittedSince = versions.Minor{Major: 0, Minor: 10}
+
+// LeaderChecksOmitted reports whether the server that executes an ACL write is known to check wire.Precondition.Omitted.
+func (a Access) LeaderChecksOmitted(args wire.Request) bool {
+	if a.cfg.LAN == nil || a.OtherDatacenter(args.RequestDatacenter()) != "" || a.PrimaryDatacenter() != a.cfg.Datacenter {
+		return false
+	}
+	known := false
+	for _, m := range a.cfg.LAN.Load().ServerCandidates() {
+		if _, ok := m.Server(); ok {
+			if versions.Of(m.Tags[messages.VersionTag]).Before(omittedSince) {
+				return false
+			}
+			known = true
+		}
+	}
+	return known
+}
+
 // olderServerIn returns the name of an older server in a pool, or "". datacenter is empty for the LAN pool.
 func olderServerIn(pool *messages.PoolView, datacenter string, since endpoint.ConsulRelease) string {
 	for _, m := range pool.ServerCandidates() {

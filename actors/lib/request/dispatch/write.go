@@ -107,6 +107,9 @@ func (r *invocation) writeExclusively(ctx context.Context, m endpoint.WriteMetho
 // prepare returns the body of the entry for the log, or nil if the reply is complete without one.
 func (r *invocation) prepare(ctx context.Context, m endpoint.WriteMethod) (body any, err error) {
 	env := r.Env(ctx)
+	if err := endpoint.CheckOmitted(env, r.args); err != nil {
+		return nil, err
+	}
 	body, err = m.PrepareAny(env, r.args, r.reply)
 	if err != nil || body != nil {
 		return body, err
