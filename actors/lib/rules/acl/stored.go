@@ -117,6 +117,9 @@ func decode(rules string) (*Policy, error) {
 // addIdentities adds the rules for identities. Older versions of Consul do not look at them, so
 // what is wrong there spoils nothing else.
 func (p *Policy) addIdentities(file *ast.File) {
+	if top, ok := file.Node.(*ast.ObjectList); ok && len(top.Filter("identity").Items)+len(top.Filter("identity_prefix").Items) == 0 {
+		return
+	}
 	var s storedIdentities
 	if withoutPanic(func() error { return hcl.DecodeObject(&s, file) }) != nil {
 		return
