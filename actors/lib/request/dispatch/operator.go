@@ -64,10 +64,29 @@ func autopilotState(ctx context.Context, a Access, args *wire.DCSpecificRequest,
 	return err
 }
 
-func serverHealth(ctx context.Context, a Access, args *wire.DCSpecificRequest, reply *wire.AutopilotHealthReply) error {
-	state, err := a.CheckServers(ctx, args)
-	if err != nil {
-		return err
+// healthyAlone returns autopilot's published state if a poll would have the same result: this server is the only one, is still healthy,
+// and has written nothing since. Otherwise it returns nil.
+func (inv *Invoker) healthyAlone() *wire.AutopilotState {
+	status := inv.cfg.Status.Load()
+	state, err := inv.autopilot()
+	if err != nil || !state.Healthy || len(state.Servers) != 1 || !status.Leads() || status.Peers == nil || len(status.Peers()) != 1 {
+		return nil
+	}
+	if now := status.CurrentProgress(); now.Problem != "" || now.Leaving || now.Stopping || status.WhyUnwritable() != nil {
+		return nil
+	}
+	if own := state.Servers[state.Leader]; own == nil || status.AppliedIndex() > own.Stats.LastIndex {
+		return nil
+	}
+	return state
+}
+
+func serverHealth(ctx context.Context, a Access, args *wire.DCSpecificRequest, reply *wire.AutopilotHealthReply) (err error) {
+	state := a.healthyAlone()
+	if state == nil {
+		if state, err = a.CheckServers(ctx, args); err != nil {
+			return err
+		}
 	}
 	reply.Healthy, reply.FailureTolerance = state.Healthy, state.FailureTolerance
 	for _, s := range state.Servers {
