@@ -223,7 +223,8 @@ func (b *bridge) run(p openOptions) {
 func (b *bridge) forwardEvents(lib *library) {
 	var events []any
 	var flush <-chan time.Time // fires when the snapshot has had no new line for flushDelay
-	idle := true               // the actor has handled the last message
+	var rested <-chan time.Time
+	idle := true // the actor has handled the last message, and has had its rest
 	for {
 		var claims <-chan addressClaim
 		var left <-chan []string
@@ -250,6 +251,11 @@ func (b *bridge) forwardEvents(lib *library) {
 		case <-flush:
 			lib.flusher.flush()
 		case <-b.acked:
+			rest := restAfterRefresh(len(lib.joinDelegate.holders.Load().names))
+			if idle = rest == 0; !idle {
+				rested = time.After(rest)
+			}
+		case <-rested:
 			idle = true
 		case <-lib.serf.ShutdownCh():
 			b.send(&serfStopped{b})
@@ -283,6 +289,12 @@ func messageOf(e serf.Event) any {
 		return &messages.UserEventReceived{LTime: uint64(e.LTime), Name: e.Name, Payload: e.Payload, Coalesce: e.Coalesce}
 	}
 	return nil
+}
+
+// restAfterRefresh returns how long further events are collected after the actor has handled a message. Each message makes it read all
+// members, so a burst of changes in a large pool would otherwise take quadratic time.
+func restAfterRefresh(members int) time.Duration {
+	return time.Duration(members/100) * 2 * time.Millisecond
 }
 
 // awaitRecorded waits until Serf's snapshot has received all events so far. Serf writes them when

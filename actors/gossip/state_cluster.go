@@ -44,8 +44,13 @@ func inOtherCluster(m messages.Member, cluster string) bool {
 	return cluster != "" && clusterOf(m) != "" && clusterOf(m) != cluster
 }
 
-func liveServers(members []messages.Member) []messages.Member {
-	return slices.DeleteFunc(othersAlive(members, ""), func(m messages.Member) bool { return !isServer(m) })
+func liveServers(members []messages.Member) (servers []messages.Member) {
+	for _, m := range members {
+		if m.Status == messages.MemberAlive && isServer(m) {
+			servers = append(servers, m)
+		}
+	}
+	return servers
 }
 
 // hasOwnServer reports whether a server other than self is alive, and may belong to its cluster.
