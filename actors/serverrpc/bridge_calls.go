@@ -227,7 +227,7 @@ func (s *callStream) admit(call *call) error {
 	}
 	if !s.srv.inFlight.Enter() {
 		s.release(call)
-		return s.refuse(&call.RequestHeader, messages.ErrLeaving)
+		return s.refuse(&call.RequestHeader, dispatch.ErrLeft)
 	}
 	call.admitted = true
 	return nil

@@ -31,7 +31,7 @@ func TestStopLeavesNoWriteInDoubt(t *testing.T) {
 			writers.Go(func() {
 				err := s.put(t.Context(), addr, rand.Text())
 				started.Done()
-				for err == nil || errors.Is(err, client.RemoteError(messages.ErrLeaving.Error())) {
+				for err == nil || errors.Is(err, messages.ErrLeaving) {
 					err = s.put(t.Context(), addr, rand.Text())
 				}
 				if !errors.As(err, new(*dispatch.Unsent)) {

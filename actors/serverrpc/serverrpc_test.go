@@ -300,8 +300,8 @@ func TestDrain(t *testing.T) {
 		t.Errorf("the blocking query: %+v, %+v", got, reply)
 	}
 	write(t, idle, encodeRequest(t, 1, "Status.Ping", struct{}{}))
-	if got := readAnswer(t, newReader(idle), nil); got.Error != messages.ErrLeaving.Error() {
-		t.Errorf("afterwards: %+v, want %v", got, messages.ErrLeaving)
+	if got := readAnswer(t, newReader(idle), nil); got.Error != "No cluster leader: the agent is leaving" {
+		t.Errorf("afterwards: %+v, want an error that Consul's agents retry at another server", got)
 	}
 	if nc, err := net.Dial("tcp", addr); err == nil {
 		_ = nc.Close()

@@ -454,7 +454,7 @@ func (r *invocation) serve(ctx context.Context) error {
 			rejected, err = r.rejectAsNoPeer(), nil
 		}
 		if r.forAgent && Transient(err) && r.stopsWithoutLeader() {
-			rejected, err = errLeft, nil
+			rejected, err = ErrLeft, nil
 		}
 		if r.forAgent && errors.Is(err, ErrNoMemory) { // only the first agent retries, or the tries would multiply
 			rejected, err = err, nil
@@ -482,7 +482,7 @@ func (r *invocation) serveOnce(ctx context.Context) error {
 		return r.callUntilReplaced(r.beginCall(ctx, r.args, ""), r.cfg.Datacenter, leader, func() time.Duration { return r.deposed(leader) })
 	}
 	if r.forAgent && r.leftWithoutLeader() {
-		return errLeft
+		return ErrLeft
 	}
 	if servers := r.staleReadServers(); len(servers) > 0 {
 		return r.tryServers(ctx, servers)

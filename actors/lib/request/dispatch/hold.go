@@ -99,15 +99,15 @@ func (inv *Invoker) awaitElection(ctx context.Context) (elected bool) {
 	return elected
 }
 
-// errLeft sends another agent to the next server; see errStarting.
-var errLeft = fmt.Errorf("%w: %w", messages.ErrNoLeader, messages.ErrLeaving)
+// ErrLeft sends another agent to the next server. Consul's agents recognize only its first part; see errStarting.
+var ErrLeft = fmt.Errorf("%w: %w", messages.ErrNoLeader, messages.ErrLeaving)
 
 // leftIfDrained replaces the errors that this server's stop causes: it has canceled a blocking query, or an actor has already stopped.
 // The other agent might take them for final ones.
 func (r *invocation) leftIfDrained(ctx context.Context, err error) error {
 	canceled := err != nil && r.blocks() && errors.Is(context.Cause(ctx), messages.ErrLeaving)
 	if canceled || errors.Is(err, messages.ErrUnavailable) && r.cfg.Status.Load().CurrentProgress().Stopping {
-		return errLeft
+		return ErrLeft
 	}
 	return err
 }
@@ -154,7 +154,7 @@ func (inv *Invoker) outsidePeerSet() bool {
 func (r *invocation) forwardAfterLeave(ctx context.Context) error {
 	servers := r.servers(r.cfg.Datacenter)
 	if len(servers) == 0 {
-		return errLeft
+		return ErrLeft
 	}
 	if err := cmp.Or(r.awaitServerToken(), r.AdmitForwarded(r.args)); err != nil {
 		return err
