@@ -44,13 +44,24 @@ func (r *invocation) replicaMayAnswer() bool {
 	if p, ok := r.args.(interface{ Peer() string }); ok && p.Peer() != "" {
 		return false // the replica has only the catalog of this cluster
 	}
-	if s, ok := r.args.(*wire.ServiceSpecificRequest); ok && (s.Connect || s.Ingress) {
-		return false // these reads need config entries, which the replica does not have
+	if needsConfigEntries(r.args) {
+		return false
 	}
 	if opts.AllowStale {
 		return opts.MaxStaleDuration == 0 || r.replicaAge() <= opts.MaxStaleDuration
 	}
 	return opts.UseCache && r.replicaAge() < outageMaxAge(opts)
+}
+
+// needsConfigEntries reports whether a catalog read depends on config entries, which the replica does not have.
+func needsConfigEntries(args wire.Request) bool {
+	switch args := args.(type) {
+	case *wire.ServiceSpecificRequest:
+		return args.Connect || args.Ingress || args.MergeCentralConfig
+	case *wire.NodeSpecificRequest:
+		return args.MergeCentralConfig
+	}
+	return false
 }
 
 func (inv *Invoker) replicaAge() time.Duration {

@@ -242,3 +242,22 @@ func TestReplicaDroppedDuringRead(t *testing.T) {
 		}
 	}
 }
+
+// TestReplicaDoesNotMergeConfig checks that the replica, which has no config entries, serves a stale read only without the merge.
+func TestReplicaDoesNotMergeConfig(t *testing.T) {
+	asked := errors.New("the server was asked")
+	a, stale := agentWithReplica(t, 0, false, asked).As(anonymous), wire.QueryOptions{AllowStale: true}
+	for merge, want := range map[bool]error{false: nil, true: asked} {
+		node := &wire.NodeSpecificRequest{Node: "n", MergeCentralConfig: merge, QueryOptions: stale}
+		service := &wire.ServiceSpecificRequest{ServiceName: "web", MergeCentralConfig: merge, QueryOptions: stale}
+		for name, err := range map[string]error{
+			"node-services": dispatch.Read(t.Context(), a, endpoint.NodeServiceList, node, new(wire.IndexedNodeServiceList)),
+			"catalog":       dispatch.Read(t.Context(), a, endpoint.ServiceNodes, service, new(wire.IndexedServiceNodes)),
+			"health":        dispatch.Read(t.Context(), a, endpoint.HealthServiceNodes, service, new(wire.IndexedCheckServiceNodes)),
+		} {
+			if !errors.Is(err, want) {
+				t.Errorf("%s, merged %t: %v, want %v", name, merge, err, want)
+			}
+		}
+	}
+}
