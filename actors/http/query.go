@@ -81,7 +81,8 @@ func (q query[A, R]) handle(r *request) (*answer, error) {
 		return nil, err
 	}
 	translates := r.api.cfg.TranslateWANAddrs && r.datacenter() != r.api.cfg.Facts.Datacenter
-	if q.acceptsJSON && !translates && !opts.UseCache { // ?cached keeps the decoded reply for an outage
+	// ?cached keeps the decoded reply for an outage. A merged proxy config has structs, whose JSON differs from that of the decoded maps.
+	if q.acceptsJSON && !translates && !opts.UseCache && !r.flag("merge-central-config") {
 		opts.AcceptsJSON, opts.JSONHealthFilter = true, q.health(r)
 	}
 	if err := q.args(r, args); err != nil {
