@@ -21,7 +21,9 @@ func CheckOmitted(env *Env, args wire.Request) error {
 	}
 	switch omitted := *update.OmittedFields(); args := args.(type) {
 	case *wire.ACLTokenSetRequest:
-		return CheckErased("token", env.View.ACLTokenByAccessor(nil, args.ACLToken.AccessorID), omitted)
+		if t := env.View.ACLTokenByAccessor(nil, args.ACLToken.AccessorID); t != nil && !t.Expired(env.Now) {
+			return CheckErased("token", t, omitted)
+		}
 	case *wire.ACLRoleSetRequest:
 		return CheckErased("role", env.View.ACLRole(nil, args.Role.ID), omitted)
 	case *wire.ACLPolicySetRequest:
