@@ -137,7 +137,7 @@ var agentConnectLeaf = requireConnect(func(r *request) (*answer, error) {
 		Service: r.pathSuffix, Datacenter: args.Datacenter, Token: secret.Text(r.secret()),
 		RootID: roots.Reply.ActiveRootID, RootIndex: roots.Meta.Index, Seen: seen, Wait: wait,
 	}
-	if seen == 0 {
+	if seen == 0 && !roots.Meta.Copied && roots.Meta.LastContact == 0 { // the leader has just sent it
 		request.TrustDomain = roots.Reply.TrustDomain
 	}
 	leaf, err := ask.Do(r.Context(), r.api.cfg.Certs, request)
