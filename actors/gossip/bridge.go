@@ -222,9 +222,9 @@ func (b *bridge) run(p openOptions) {
 // next. Address claims and reported leaves wait in their own short channels.
 func (b *bridge) forwardEvents(lib *library) {
 	var events []any
-	var flush <-chan time.Time // fires when the snapshot has had no new line for flushDelay
-	var rested <-chan time.Time
-	idle := true // the actor has handled the last message, and has had its rest
+	var flush <-chan time.Time   // fires when the snapshot has had no new line for flushDelay
+	var batched <-chan time.Time // fires after batchDelay
+	idle := true                 // the actor has handled the last message, and batchDelay has passed
 	for {
 		var claims <-chan addressClaim
 		var left <-chan []string
@@ -251,11 +251,11 @@ func (b *bridge) forwardEvents(lib *library) {
 		case <-flush:
 			lib.flusher.flush()
 		case <-b.acked:
-			rest := restAfterRefresh(len(lib.joinDelegate.holders.Load().names))
-			if idle = rest == 0; !idle {
-				rested = time.After(rest)
+			delay := batchDelay(len(lib.joinDelegate.holders.Load().names))
+			if idle = delay == 0; !idle {
+				batched = time.After(delay)
 			}
-		case <-rested:
+		case <-batched:
 			idle = true
 		case <-lib.serf.ShutdownCh():
 			b.send(&serfStopped{b})
@@ -291,9 +291,9 @@ func messageOf(e serf.Event) any {
 	return nil
 }
 
-// restAfterRefresh returns how long further events are collected after the actor has handled a message. Each message makes it read all
+// batchDelay returns how long further events are collected after the actor has handled a message. Each message makes it read all
 // members, so a burst of changes in a large pool would otherwise take quadratic time.
-func restAfterRefresh(members int) time.Duration {
+func batchDelay(members int) time.Duration {
 	return time.Duration(members/100) * 2 * time.Millisecond
 }
 
