@@ -44,7 +44,11 @@ var (
 	}.list()
 
 	catalogNodeServices = query[wire.NodeSpecificRequest, wire.IndexedNodeServiceList]{
-		read: endpoint.NodeServiceList, args: nodeArgs, cacheable: true, encodingName: encodedAs("node services"),
+		read: endpoint.NodeServiceList, cacheable: true, encodingName: encodedAs("node services"),
+		args: func(r *request, args *wire.NodeSpecificRequest) error {
+			args.MergeCentralConfig = r.flag("merge-central-config")
+			return nodeArgs(r, args)
+		},
 		show: func(_ *request, reply *wire.IndexedNodeServiceList) (*answer, error) {
 			if reply.NodeServices.Node == nil {
 				return jsonAnswer(&reply.NodeServices), nil
@@ -136,7 +140,6 @@ func nodeArgs(r *request, args *wire.NodeSpecificRequest) error {
 	}
 	args.Node = r.pathSuffix
 	args.Datacenter = r.datacenter()
-	args.MergeCentralConfig = r.flag("merge-central-config")
 	return nil
 }
 

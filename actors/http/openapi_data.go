@@ -26,7 +26,7 @@ func catalogOperations() []openapi.Operation {
 		{Request: "GET /v1/catalog/gateway-services/{gateway}", ID: "listGatewayServices", Summary: "List the services behind a gateway",
 			Permission: "service:read", Query: discoveryQuery, Response: openapi.JSON[[]wire.GatewayService]()},
 		{Request: "GET /v1/catalog/node/{node}", ID: "getNode", Summary: "Get a node with its services by ID, or null if it is unknown",
-			Permission: "filtered by node:read and service:read", Query: discoveryQuery + "merge-central-config", Response: openapi.JSON[*wire.NodeServices]()},
+			Permission: "filtered by node:read and service:read", Query: discoveryQuery, Response: openapi.JSON[*wire.NodeServices]()},
 		{Request: "GET /v1/catalog/node-services/{node}", ID: "listNodeServices", Summary: "Get a node with a list of its services",
 			Permission: "filtered by node:read and service:read", Query: discoveryQuery + "merge-central-config", Response: openapi.JSON[wire.NodeServiceList]()},
 	}
